@@ -412,6 +412,13 @@ struct ScoreInputs {
   # (1 + d / (2 + |d|)) / 2.
   distance @8 :Text;
   # One of "same node", "same zone", "same region" or "remote". Nodes without a zone are in the same zone.
+  serviceMicros @9 :UInt64;
+  # The lower of the replica's recent and its long-run time in handlers, or 0 if that is unknown.
+  slownessMicros @10 :UInt64;
+  # By how much that exceeds the time of the fast replicas and the measured error. With x = slowness / median cost, the
+  # term `slow` is x / (1 + x).
+  slowStartMicros @11 :UInt64;
+  # The remaining time of the replica's slow start, or 0.
 }
 
 struct Term {

@@ -41,7 +41,7 @@
 #   6  ping          any number
 #   7  pong          the ping's
 #   8  go_away                                          reason
-#   9  load_query    any number                         service
+#   9  load_query    any number    bytes 16..17: method service
 #   10 load_response the query's   as in a reply        metrics
 #   11 item          attempt                                         ReplyExtension     the item
 #   12 credit        attempt       bytes 16..19: bytes of credit; bytes 20..23: 0
@@ -118,7 +118,10 @@
 #   bytes 16..19  admitted requests that have not completed, including this one, as a 32-bit float
 #   bytes 20..23  how many of those arrived on this connection, as a 32-bit float
 #   bytes 24..27  how many handlers the service can execute in parallel
-#   bytes 28..31  flags: 1 the service is shedding load or is about to, 2 the server is shutting down
+#   bytes 28..29  flags: 1 the service is shedding load or is about to, 2 the server is shutting down, 4 the called
+#                 method waits long
+#   bytes 30..31  the server's number for the called method, or 0. The averages below are those of this method, and a
+#                 `load_query` can name it.
 #   bytes 32..35  average time until the handlers of recent requests started
 #   bytes 36..39  average time from then until their responses
 #   bytes 40..43  time since the last of those requests completed
@@ -126,6 +129,8 @@
 #   bytes 48..59  the time that this request spent queued, executing and suspended; all 0 if it was not executed. The
 #                 client subtracts their sum from the round-trip time to get the network latency.
 #   bytes 60..63  if the reply opens a stream, the initial credit of the request stream, in bytes. 0 means 256 KiB.
+#   bytes 64..67  like bytes 36..39, but over at least 20 requests however old they are; 0 until there were that many
+#   bytes 68..71  how many of the requests in flight belong to methods that wait long, as a 32-bit float
 #
 # The text holds up to 8 load metrics. Each consists of one byte with the length of its name, the name, and its value as
 # a 32-bit float. A receiver ignores values that are not finite.

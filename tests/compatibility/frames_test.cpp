@@ -72,8 +72,11 @@ void record_replies(messages& recorded) {
   rpc::append_load_metric(metrics, {"utilization", 0.5});
   const rpc::load_report load{.in_flight = 3,
                               .caller_in_flight = 2,
+                              .long_waits = 1,
                               .workers = 4,
-                              .recent = {1ms, 2ms, 1.5, 3ms},
+                              .method = 9,
+                              .is_long_wait = true,
+                              .recent = {1ms, 2ms, 1.5, 3ms, 7ms},
                               .flags = rpc::load_flag::draining,
                               .spent = {4ms, 5ms, 6ms},
                               .metrics = metrics};
@@ -113,7 +116,7 @@ void record_other_frames(messages& recorded) {
   recorded["ping"] = serialize_control(wire::ping{5});
   recorded["pong"] = serialize_control(wire::pong{5});
   recorded["go_away"] = serialize_control(wire::go_away{"draining"});
-  recorded["load_query"] = serialize_control(wire::load_query{"shop.Cart", 6});
+  recorded["load_query"] = serialize_control(wire::load_query{"shop.Cart", 6, 9});
   recorded["credit"] = serialize_control(wire::credit{{7}, 4096});
   recorded["sync"] = serialize_control(wire::sync_bytes{sample_sync});
   wire::item_envelope item({7}), last({7});
@@ -167,6 +170,8 @@ void check_load(const rpc::load_report& load) {
                    load.recent.age) == std::tuple(1ms, 2ms, 1.5f, 3ms));
   CHECK(std::tuple(load.spent.queued, load.spent.executing, load.spent.suspended) ==
         std::tuple(4ms, 5ms, 6ms));
+  CHECK(load.recent.long_run_service_time == 7ms);
+  CHECK(std::tuple(load.long_waits, load.method, load.is_long_wait) == std::tuple(1, 9, true));
   CHECK(load.flags == rpc::load_flag::draining);
   CHECK(rpc::load_metric_reader(load.metrics).find("utilization") == 0.5f);
 }
@@ -266,6 +271,7 @@ TEST_CASE("recorded stream and control frames have the same fields") {
     CHECK(wire::read_pong(recorded.frame("pong", frame_kind::pong)).number == 5);
     CHECK(wire::read_go_away(recorded.frame("go_away", frame_kind::go_away)).reason == "draining");
     const auto query = wire::read_load_query(recorded.frame("load_query", frame_kind::load_query));
+    CHECK(query.method == 9);
     CHECK(std::tuple(query.service, query.id) == std::tuple("shop.Cart", 6u));
     const auto response =
         wire::read_load_response(recorded.frame("load_response", frame_kind::load_response));

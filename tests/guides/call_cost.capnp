@@ -9,6 +9,8 @@ interface Reports $Troupe.service("data.Reports") $Troupe.timeout("2s") {
   scan @0 (table :Text, rows :UInt32 $Troupe.cost(100)) -> (node :Text) $Troupe.idempotency(readOnly);
   render @1 (pages :List(Text) $Troupe.cost(2)) -> (lines :Troupe.Stream(Text));
   query @2 (sql :Text) -> ();
+  count @3 () -> ();
+  watch @4 (seconds :UInt32) -> ();
 }
 
 interface Relay $Troupe.service("data.Relay") {

@@ -47,6 +47,10 @@ class reports_service final : public ReportsService {
     }
   }
   troupe::task<> query(troupe::context&, std::string) override { co_await troupe::sleep(500ms); }
+  troupe::task<> count(troupe::context&) override { co_await troupe::sleep(10ms); }
+  troupe::task<> watch(troupe::context&, std::uint32_t seconds) override {
+    co_await troupe::sleep(seconds * 1s);
+  }
 
  private:
   const database* database_;
@@ -61,7 +65,7 @@ double load_seen_by(troupe::node& caller) {
 TEST_CASE("call cost: a replica reports the work of calls and streams until they end") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto reports = sim.host<reports_service>(1, &sim.make_fixture<database>());
-    // Both callers must have been known to the replica for longer than its slow start.
+    // Both callers connect first.
     CHECK_NOTHROW(reports.scan("", 1).wait());
     load_seen_by(sim[0]);
     sim.wait(4s);
@@ -91,6 +95,30 @@ TEST_CASE("call cost: a replica reports the work of calls and streams until they
     sim.wait(200ms);
     check_load(0);
   }));
+}
+
+TEST_CASE("load balancing: undeclared long polls are no load for other methods, unless they have a cost") {
+  for (const bool has_cost : {false, true})
+    CHECK(troupe::testing::simulate(1, [has_cost](simulation& sim) {
+      sim.host<reports_service>(1, &sim.make_fixture<database>());
+      sim.add("poller", 1, [](troupe::node&) {});
+      troupe::node& poller = sim[1];
+      const auto reports = poller.client<Reports>();
+      CHECK_NOTHROW(reports.count().wait());
+      const auto poll = [&](troupe::duration wait) {
+        auto call = reports.watch(static_cast<std::uint32_t>(wait / 1s)).timeout(1min);
+        if (has_cost) call = std::move(call).cost(1, 1);
+        std::move(call).then([](auto) {});
+      };
+      for (int i = 0; i < 20; ++i) poll(30s);
+      poll(3s);
+      sim.wait(4s);
+      for (troupe::node* caller : {&poller, &sim[0]}) {
+        CHECK_NOTHROW(caller->client<Reports>().count().wait());
+        const auto load = caller->explain("data.Reports").value().candidates.at(0).inputs.load;
+        CHECK(load == doctest::Approx(has_cost ? 20 : 0).epsilon(.1));
+      }
+    }));
 }
 
 TEST_CASE("call cost: a rate limit counts work") {

@@ -17,7 +17,7 @@ std::optional<reject_reason> admission_controller::unavailable_reason(
 admission_decision admission_controller::admit(service_admission& service, const arriving_request& request) {
   if (const auto reason = unavailable_reason(service)) return reject({.reason = *reason});
   if (request.redirect_threshold > 0 &&
-      service.load_before_burst(request.arrived) >= request.redirect_threshold) {
+      service.load_before_burst(request.method, request.arrived) >= request.redirect_threshold) {
     ++service.counters_.redirected;
     return {.action = admission_decision::kind::redirect};
   }
@@ -38,8 +38,12 @@ admission_decision admission_controller::admit(service_admission& service, const
                      .allowed_rate = limiter->per_second(),
                      .retry_after = wait});
 
-  const ticket admitted{.work = request.is_long_poll ? 0 : request.work,
-                        .concurrency = static_cast<float>(service.load() + request.work)};
+  service.load_.prepare(request.method);
+  const ticket admitted{
+      .work = request.is_long_poll ? 0 : request.work,
+      .concurrency = static_cast<float>(service.load_.load_for(request.method) + request.work),
+      .method = request.method,
+      .has_cost = request.has_cost};
   service.resume(admitted);
   service.record_arrival(admitted, request.arrived);
   ++service.counters_.requests;
@@ -57,13 +61,6 @@ void admission_controller::release(service_admission& service, const ticket& adm
   service.counters_.failed += outcome == request_outcome::failed;
   service.counters_.expired += outcome == request_outcome::expired;
   --in_flight_;
-}
-
-rpc::load_report admission_controller::report(const service_admission& service, double caller_in_flight,
-                                              time_point now) const {
-  auto load = service.report(caller_in_flight, now);
-  if (draining_) load.flags = load.flags | rpc::load_flag::draining;
-  return load;
 }
 
 }  // namespace troupe::admission

@@ -29,7 +29,10 @@ struct arriving_request {
   /// chain A -> B -> A.
   bool is_reentrant = false;
   bool is_long_poll = false;
-  float work = 1;  // see `rpc::work_of`
+  float work = 1;                    // see `rpc::work_of`
+  std::uint16_t method = no_method;  // a small number that identifies the method
+  /// True if the call states its `work`. It then counts as load for all methods, however long it waits.
+  bool has_cost = false;
   /// If the service already has this many requests in flight, this request is redirected: returned
   /// unexecuted, so that the caller can try a less loaded replica. 0 disables redirects. See
   /// `service_admission::load_before_burst`.
@@ -49,7 +52,12 @@ class admission_controller {
   void release(service_admission& service, const ticket& admitted, request_outcome outcome);
 
   /// Returns the service's load report, including the node's draining flag.
-  rpc::load_report report(const service_admission& service, double caller_in_flight, time_point now) const;
+  rpc::load_report report(const service_admission& service, double caller_in_flight, time_point now,
+                          std::uint16_t method = no_method) const {
+    auto load = service.report(caller_in_flight, now, method);
+    if (draining_) load.flags = load.flags | rpc::load_flag::draining;
+    return load;
+  }
   /// Returns the load report for a service that this node does not host.
   rpc::load_report empty_report() const {
     return {.flags = draining_ ? rpc::load_flag::draining : rpc::load_flag::none};

@@ -75,10 +75,15 @@ struct rejection {
 /// Returns the error message for the caller: the reason, the measurements and the remedy.
 std::string describe(const rejection& rejected);
 
+/// The method number in a load query that names none.
+inline constexpr std::uint16_t no_method = 0;
+
 /// What admission control has counted for one admitted request.
 struct ticket {
-  float work = 0;           // the load that the request counts as; 0 for a long poll
-  float concurrency = 0;    // the service's load when the request arrived, including the request
+  float work = 0;         // the load that the request counts as; 0 for a long poll
+  float concurrency = 0;  // the load that the request competed with when it arrived, including itself
+  std::uint16_t method = no_method;  // see `arriving_request`
+  bool has_cost = false;
   bool is_overdue = false;  // see `service_admission::mark_overdue`
 };
 

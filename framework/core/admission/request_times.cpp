@@ -32,14 +32,25 @@ void request_times::record(const rpc::time_spent& spent, double concurrency, boo
   concurrency_ += (concurrency - concurrency_) / weight_;
   work_ += (work - work_) / weight_;
   updated_at_ = std::max(updated_at_, now);
+  record_long_run_time(to_seconds(spent.in_handler()), work, window);
+}
+
+void request_times::record_long_run_time(double seconds, double work, double window) {
+  if (const double cap = rpc::max_outlier_ratio * long_run_seconds_; seconds > cap && has_long_run_time())
+    seconds = std::min(seconds, cap * std::max(1., work / long_run_work_));
+  long_run_weight_ = 1 + std::min(long_run_weight_, window - 1);
+  long_run_seconds_ += (seconds - long_run_seconds_) / long_run_weight_;
+  long_run_work_ += (work - long_run_work_) / long_run_weight_;
 }
 
 rpc::recent_requests request_times::scaled_averages(double factor, time_point now) const {
   if (weight_ == 0) return {};
-  return {.queue_delay = from_seconds(factor * queue_seconds_),
-          .service_time = from_seconds(factor * service_seconds_),
-          .concurrency = static_cast<float>(factor * concurrency_),
-          .age = std::max(now - updated_at_, duration::zero())};
+  return {
+      .queue_delay = from_seconds(factor * queue_seconds_),
+      .service_time = from_seconds(factor * service_seconds_),
+      .concurrency = static_cast<float>(factor * concurrency_),
+      .age = std::max(now - updated_at_, duration::zero()),
+      .long_run_service_time = from_seconds(has_long_run_time() ? long_run_seconds_ / long_run_work_ : 0)};
 }
 
 }  // namespace troupe::admission

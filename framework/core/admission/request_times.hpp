@@ -9,6 +9,7 @@
 
 #include <troupe/time.hpp>
 
+#include "base/rpc/freshness.hpp"
 #include "base/rpc/load_report.hpp"
 
 namespace troupe::admission {
@@ -28,6 +29,8 @@ class request_times {
 
  private:
   rpc::recent_requests scaled_averages(double factor, time_point now) const;
+  void record_long_run_time(double seconds, double work, double window);
+  bool has_long_run_time() const { return samples_ >= rpc::latency_window && long_run_seconds_ > 0; }
 
   std::uint32_t samples_ = 0;  // the number of requests so far, up to `rpc::latency_window`
   double weight_ = 0;          // the decaying number of requests in the averages
@@ -35,6 +38,8 @@ class request_times {
   double service_seconds_ = 0;
   double concurrency_ = 0;
   double work_ = 1;
+  double long_run_weight_ = 0, long_run_seconds_ = 0,
+         long_run_work_ = 1;     // see `recent_requests::long_run_service_time`
   time_point latest_arrival_{};  // of any request in the averages
   time_point updated_at_{};
 };

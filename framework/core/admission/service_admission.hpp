@@ -16,7 +16,7 @@
 #include "admission/admission_decision.hpp"
 #include "admission/options.hpp"
 #include "admission/rate_limiter.hpp"
-#include "admission/request_times.hpp"
+#include "admission/service_load.hpp"
 #include "base/rpc/load_report.hpp"
 
 namespace troupe::admission {
@@ -60,11 +60,12 @@ class service_admission {
   std::uint32_t in_flight() const { return in_flight_; }
   /// Returns the total cost of the requests in flight that are not long polls, and of the streams that have
   /// one.
-  double load() const { return load_; }
-  /// Returns `load` without the requests that have arrived within the last 250 us or less. Such a burst
-  /// probably reaches the other replicas too, so it is no reason to redirect a request to them.
-  double load_before_burst(time_point now) const {
-    return load_ - (now < burst_end_ ? std::min(burst_size_, load_) : 0);
+  double load() const { return load_.total(); }
+  /// Returns the load that a request of `method` competes with, without the requests that have arrived within
+  /// the last 250 us or less. Such a burst probably reaches the other replicas too, so it is no reason to
+  /// redirect a request to them.
+  double load_before_burst(std::uint16_t method, time_point now) const {
+    return std::max(load_.load_for(method) - (now < burst_end_ ? burst_size_ : 0), 0.);
   }
   /// Returns the number of requests that are still executing long after their deadline. They do not count as
   /// in flight.
@@ -76,10 +77,10 @@ class service_admission {
 
   /// `defer` stops counting an admitted request as in flight, because it has ended or is postponed. `resume`
   /// counts it, when it is admitted and after it was postponed.
-  void defer(const ticket& admitted) { --in_flight_, load_ -= admitted.work; }
-  void resume(const ticket& admitted) { ++in_flight_, load_ += admitted.work; }
+  void defer(const ticket& admitted) { --in_flight_, load_.add(admitted, -admitted.work); }
+  void resume(const ticket& admitted) { ++in_flight_, load_.add(admitted, admitted.work); }
   /// Counts an open stream as load, or stops counting it if `work` is negative.
-  void add_stream_load(float work) { load_ += work; }
+  void add_stream_load(float work) { load_.add({.has_cost = true}, work); }
   /// Moves one request from the in-flight count to the overdue count, because it is still executing long
   /// after its deadline. Returns false and does nothing if `max_in_flight` requests are already overdue.
   bool mark_overdue(ticket& admitted) {
@@ -93,19 +94,18 @@ class service_admission {
   /// Adds a request whose handler has finished, or has opened a stream without a cost, to the averages in the
   /// load report.
   void record_times(const ticket& admitted, const rpc::time_spent& spent, bool failed, time_point now) {
-    if (admitted.work > 0) times_.record(spent, admitted.concurrency, failed, now, admitted.work);
+    if (admitted.work > 0) load_.record(admitted, spent, failed, now);
   }
   /// Builds the report of this service's load that is sent to a caller. `caller_in_flight` is the number of
-  /// that caller's own requests in flight here.
-  rpc::load_report report(double caller_in_flight, time_point now) const {
-    const bool is_full = in_flight_ >= limit(rpc::criticality::normal);
-    return {.in_flight = load_,
-            .caller_in_flight = caller_in_flight,
-            .workers = options_.workers,
-            .recent = times_.averages_per_cost(now),
-            .flags = is_full ? rpc::load_flag::overloaded : rpc::load_flag::none};
+  /// that caller's own requests in flight here, and `method` is the called method.
+  rpc::load_report report(double caller_in_flight, time_point now, std::uint16_t method = no_method) const {
+    auto load = load_.report(method, now);
+    load.caller_in_flight = caller_in_flight;
+    load.workers = options_.workers;
+    if (in_flight_ >= limit(rpc::criticality::normal)) load.flags = rpc::load_flag::overloaded;
+    return load;
   }
-  const request_times& times() const { return times_; }
+  rpc::recent_requests overall_averages() const { return load_.overall_averages(); }
   const admission_counters& counters() const { return counters_; }
   /// Adds a rejection to the counters. Call it once for each request that admission control or the request
   /// queue rejects.
@@ -136,11 +136,10 @@ class service_admission {
   options options_;
   std::shared_ptr<rate_limiter> rate_limiter_;  // null if the service has no rate limit
   std::uint32_t in_flight_ = 0;
-  double load_ = 0;
+  service_load load_;
   std::uint32_t overdue_ = 0;
   double burst_size_ = 0;
   time_point burst_end_{};
-  request_times times_;
   admission_counters counters_;
 };
 

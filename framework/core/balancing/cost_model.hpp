@@ -7,7 +7,6 @@
 
 #include <algorithm>
 
-#include "balancing/options.hpp"
 #include "balancing/stats/math.hpp"
 #include "balancing/stats/outcome_counts.hpp"
 #include "balancing/stats/pick_baseline.hpp"
@@ -21,37 +20,30 @@ inline double expected_other_load(const replica_stats& stats, const pick_baselin
   if (stats.reported_at < 0) return baseline.median_other_load;
   const double weight = baseline.report_freshness *
                         decay_after(baseline.now_seconds - stats.reported_at, baseline.report_decay_time);
-  return baseline.median_other_load + (stats.other_load - baseline.median_other_load) * weight;
+  return baseline.median_other_load +
+         (stats.other_loads[baseline.waits_long] - baseline.median_other_load) * weight;
 }
 
 /// Returns the number of requests in flight at the replica (R in score.hpp). Each of this router's calls
 /// counts as more than one, because other routers tend to pick the same replica at the same time. A replica
 /// with a reduced weight counts as correspondingly busier.
 inline double expected_load(const replica_stats& stats, const pick_baseline& baseline) {
-  return (stats.local_load * baseline.local_call_weight + expected_other_load(stats, baseline)) /
+  return (stats.local_loads[baseline.waits_long] * baseline.local_call_weight +
+          expected_other_load(stats, baseline)) /
          stats.weight;
 }
 
-/// Returns the share of its capacity that the replica is assumed to have during slow start, in (0, 1].
-inline double slow_start_share(const replica_stats& stats, double now_seconds, const options& settings) {
-  constexpr double initial_share = .25;
-  if (settings.slow_start_window <= 0s) return 1;
-  if (!stats.was_tried) return initial_share;
-  const double progress = (now_seconds - stats.slow_start_at) / to_seconds(settings.slow_start_window);
-  return std::min(1., initial_share + (1 - initial_share) * progress);
-}
-
-/// Returns `expected_load`, scaled up as far as the replica's assumed capacity is reduced. An idle replica
-/// thus gets its full share of the calls during slow start, but not if it has been rejecting them.
-inline double effective_load(const replica_stats& stats, const pick_baseline& baseline,
-                             const options& settings) {
-  const double load =
-      expected_load(stats, baseline) / slow_start_share(stats, baseline.now_seconds, settings);
+/// Returns `expected_load`, scaled up as far as the replica's assumed capacity is reduced. It is reduced if
+/// the replica has been rejecting requests, or has joined and not responded yet, because it may hang.
+inline double effective_load(const replica_stats& stats, const pick_baseline& baseline) {
+  constexpr double unproven_capacity = .25;
+  double load = expected_load(stats, baseline);
+  if (!stats.has_responded && baseline.now_seconds < stats.slow_start_end) load /= unproven_capacity;
   return (load + 1) / (1 - stats.capacity_cut(baseline.now_seconds)) - 1;
 }
 
 /// Returns one of a replica's times, given its `own` measurement (0 if unknown) and the `weight` that this
-/// still has. A time above the `median` decays toward it, so that a slow replica is tried again.
+/// still has. A time above the `median` decays toward it, so that one slow request is soon forgotten.
 inline double expected_time(double own, double weight, double median) {
   return own > 0 && own < median ? own : median + (own - median) * weight;
 }
@@ -62,23 +54,62 @@ inline double without_noise(double time, double median, double noise_factor) {
   return time < median * noise_factor && median < time * noise_factor ? median : time;
 }
 
+/// Returns by how much the replica's handlers take longer than those of the fast replicas, or 0. The long-run
+/// service time keeps a few unlucky requests from counting, and the recent one lets a single retest clear it.
+inline double measured_slowness(const method_times& times, const pick_baseline& baseline) {
+  return std::max(std::min(times.service, times.long_run_service) - baseline.slow_threshold, 0.);
+}
+
+/// Returns true if the replica was slow, and the next call may test whether it still is.
+inline bool is_due_for_retest(const replica_stats& stats, const method_times& times,
+                              const pick_baseline& baseline) {
+  constexpr double max_pause_seconds = 30;  // The budget refills too slowly if calls are rare.
+  if (measured_slowness(times, baseline) == 0 ||
+      times.weight(stats, baseline.now_seconds, baseline.min_lifetime) >= .5)
+    return false;
+  return baseline.may_retest ||
+         baseline.now_seconds - std::max(times.measured_at, times.last_call_at) > max_pause_seconds;
+}
+
+/// Returns true if the replica is in slow start, and has had less than its minimum share since its last call.
+/// That share rises from 0 to an even share.
+inline bool is_owed_call(const replica_stats& stats, const method_times& times,
+                         const pick_baseline& baseline) {
+  if (!times.is_in_slow_start(stats, baseline.now_seconds)) return false;
+  const double progress = 1 - (stats.slow_start_end - baseline.now_seconds) / baseline.slow_start_seconds;
+  return progress * (baseline.call_count - times.last_call) >= baseline.replica_count;
+}
+
 struct replica_speed {
   replica_times times;
   double max_requests = 0;  // `times.per_request` applies to this many requests, and the median to the rest
+  double slowness = 0;      // E in score.hpp
 };
 
 /// Returns `expected_time` for each of the replica's times, and the load up to which they can be trusted.
-inline replica_speed expected_speed(const replica_stats& stats, const pick_baseline& baseline) {
+inline replica_speed expected_speed(const replica_stats& stats, const method_times& times,
+                                    const pick_baseline& baseline) {
   // A replica may look fast only because its last requests were cheap, and a burst would multiply that error.
   // Its own speed therefore applies up to this multiple of its average load, and to less as it gets stale.
   constexpr double max_extrapolation = 4;
   const replica_times& median = baseline.median_times;
-  const double reported = stats.reported_times_weight(baseline.now_seconds, baseline.min_lifetime);
+  double reported = times.weight(stats, baseline.now_seconds, baseline.min_lifetime);
+  double slowness = measured_slowness(times, baseline);
+  // A replica that is due for a call competes as a typical one. Its load and failures still count.
+  if (is_owed_call(stats, times, baseline) || is_due_for_retest(stats, times, baseline))
+    reported = slowness = 0;
+  else if (slowness > 0)
+    reported = 1;  // Proven slowness does not expire.
+  // Otherwise a replica that has had few requests at once would look unable to take more, and never get them.
+  const bool may_take_more =
+      times.latency <= baseline.normal_latency && stats.workers >= baseline.max_workers;
   const double network = stats.network_weight(baseline.now_seconds, baseline.min_lifetime);
-  return {.times = {.network = expected_time(stats.times.network, network, median.network),
-                    .service = expected_time(stats.times.service, reported, median.service),
-                    .per_request = expected_time(stats.times.per_request, reported, median.per_request)},
-          .max_requests = max_extrapolation * stats.concurrency * reported};
+  return {.times = {.network = expected_time(stats.network, network, median.network),
+                    .service = expected_time(times.service, reported, median.service),
+                    .per_request =
+                        expected_time(times.per_request, may_take_more ? 0 : reported, median.per_request)},
+          .max_requests = max_extrapolation * times.concurrency * reported,
+          .slowness = slowness};
 }
 
 /// Returns the expected latency of a request that does not fail (L in score.hpp), if it finds `load` requests
@@ -118,9 +149,9 @@ struct forecast {
 
 /// Recomputes the estimates that change when this router sends the replica a call.
 inline void update_load(forecast& expected, const replica_stats& stats, const outcome_counts& counts,
-                        const pick_baseline& baseline, const options& settings) {
-  expected.load = std::max(effective_load(stats, baseline, settings),
-                           counts.extra_error_share(baseline) * baseline.max_load);
+                        const pick_baseline& baseline) {
+  expected.load =
+      std::max(effective_load(stats, baseline), counts.extra_error_share(baseline) * baseline.max_load);
   const double cost = expected_cost(expected_latency(stats, expected.speed, expected.load, baseline),
                                     expected.success_rate, counts, baseline);
   expected.cost = !stats.was_tried      ? baseline.p75_cost

@@ -13,16 +13,21 @@ namespace troupe::balancing {
 
 namespace {
 
-term_inputs term_inputs_of(const replica_estimates& estimates, replica_index i, const score_inputs& inputs) {
+term_inputs term_inputs_of(const replica_estimates& estimates, replica_index i, const replica_stats& stats,
+                           const method_times& times, const score_inputs& inputs) {
+  const double now = estimates.baseline().now_seconds;
   return {.is_measured = !estimates.is_unmeasured(i),
           .latency = estimates.latency(i),
           .success_rate = estimates.success_rate(i),
           .cost = inputs.cost,
           .median_cost = inputs.costs.median,
           .relative_cost = inputs.costs.relative(inputs.cost),
+          .service_time = std::min(times.service, times.long_run_service),
+          .slowness = inputs.slowness,
           .load = inputs.load,
           .median_load = inputs.median_load,
-          .distance = estimates.info(i).distance};
+          .distance = estimates.info(i).distance,
+          .slow_start_left = times.is_in_slow_start(stats, now) ? stats.slow_start_end - now : 0};
 }
 
 /// Returns the reason why replica `i` is currently excluded, or an empty string if it can be picked.
@@ -68,7 +73,7 @@ std::vector<candidate> replica_set::explain(std::uint32_t group, time_point now)
     entry.address = info(i).address;
     entry.terms = describe_terms(settings_->weight, balancing::terms_of(inputs), built_in_term_count);
     entry.terms.insert(entry.terms.end(), metrics[i].begin(), metrics[i].end());
-    entry.inputs = term_inputs_of(view, i, inputs);
+    entry.inputs = term_inputs_of(view, i, stats.for_replica(i), method.times(i), inputs);
     for (const auto& part : entry.terms) entry.score += part.weight * part.value;
     entry.in_flight = stats.for_replica(i).local_in_flight;
     entry.recent_picks = shares_.recent_picks(i, now_seconds);

@@ -10,6 +10,10 @@ constexpr std::array weight_option_table = {
     option_of<&weights::cost>("cost", at_least(0),
                               "Score weight of the expected time until a call succeeds. Raising it favors "
                               "fast, reliable replicas."),
+    option_of<&weights::slow>(
+        "slow", at_least(0),
+        "Score penalty for a replica whose handlers take longer than those of the others. "
+        "Raising it lowers the p99 latency, but makes more calls wait for fast replicas."),
     option_of<&weights::load>(
         "load", at_least(0),
         "Score weight of a replica's requests in flight. Raising it spreads load more evenly."),
@@ -42,8 +46,8 @@ static_assert(covers_all_members<outlier_detection_options>(outlier_option_table
 constexpr std::array balancing_option_table = {
     option_of<&balancing_options::slow_start_window>(
         "slow_start_window", at_least(0s),
-        "Time over which the assumed capacity of a new or returning "
-        "replica ramps up from 25% to 100%. 0 disables slow start."),
+        "Time over which the minimum share of a replica that joins a running service rises, so that it warms "
+        "up even if it is slow at first. 0 disables slow start."),
     option_of<&balancing_options::hash_balance_factor>(
         "hash_balance_factor", above(1),
         "Load limit for key affinity, as a multiple of the mean replica load. Calls go to the replica that "
@@ -83,7 +87,8 @@ result<void> options::validate() const {
   if (auto status = outlier_detection_option_list().check(outlier_detection); !status) return status;
   if (auto status = balancing_option_list().check(*this); !status) return status;
   if (auto status = tuning_list().check(*this); !status) return status;
-  if (!(weight.cost + weight.load + weight.zone + weight.affinity + weight.suspected < ejected_weight))
+  if (!(weight.cost + weight.slow + weight.load + weight.zone + weight.affinity + weight.suspected <
+        ejected_weight))
     return {
         code::invalid_argument,
         "the sum of the balancing.weight options must be below 16, which is the penalty for being ejected"};

@@ -3,8 +3,8 @@
 //
 // The score already steers most calls away from an unhealthy replica; ejection stops the last few. It is
 // deliberately cautious. If more than half of the replicas are ejected, the cause is probably the network or
-// this node, so all ejections are ignored. An ejected replica returns through a single trial call, followed
-// by slow start. Unresponsive replicas are excluded by the connection's keepalive, not here.
+// this node, so all ejections are ignored. An ejected replica returns through a single trial call.
+// Unresponsive replicas are excluded by the connection's keepalive, not here.
 //
 // Source: Envoy's outlier detection, and Envoy issue 26877 on keeping small clusters usable. The base
 // ejection time is 1 s instead of Envoy's 10 s, because a trial call is cheap.
@@ -42,7 +42,7 @@ class outlier_detector {
   /// `started`, to distinguish the trial call from older calls that finish late.
   void on_attempt_start(std::size_t index, time_point now);
   /// Records a successful attempt. Returns true if it was the trial call that ends the replica's ejection, in
-  /// which case the caller should begin slow start for the replica.
+  /// which case the caller should forget the replica's failures.
   bool on_success(std::size_t index, time_point started, time_point now);
   void on_failure(std::size_t index, time_point started, time_point now);
   /// Returns true if a timeout is the call's fault rather than the replica's, as with an undeclared long

@@ -10,6 +10,7 @@
 #include "balancing/options.hpp"
 #include "balancing/policy_kind.hpp"
 #include "balancing/replica_table.hpp"
+#include "balancing/score.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 
 namespace troupe::balancing {
@@ -32,14 +33,17 @@ class dynamic_score final : public built_in<policy_kind::dynamic_score> {
     if (args.key) {
       const options& settings = replicas.settings();
       if (const auto owner = replicas.owner(*args.key, replicas.soft_load_bound())) {
-        // Distance does not count against the owner, so that callers in all zones agree on it.
-        const auto score_without_zone = [&, &zone_terms = replicas.baseline().zone_terms](replica_index i) {
+        // Distance does not count against the owner, so that callers in all zones agree on it. Neither does
+        // the `slow` term, because an owner may be slow only until its keys are in its cache.
+        const auto affinity_score = [&, &baseline = replicas.baseline(),
+                                     costs = replicas.costs()](replica_index i) {
           const auto distance_index = static_cast<std::size_t>(replicas.all_replicas().distance_to(i));
-          return replicas.score(i) - settings.weight.zone * zone_terms[distance_index];
+          return replicas.score(i) - settings.weight.zone * baseline.zone_terms[distance_index] -
+                 settings.weight.slow * costs.slow_term(replicas.slowness(i));
         };
-        double lowest = score_without_zone(*owner);
-        for (const replica_index i : replicas) lowest = std::min(lowest, score_without_zone(i));
-        const double score_gap = score_without_zone(*owner) - lowest;
+        double lowest = affinity_score(*owner);
+        for (const replica_index i : replicas) lowest = std::min(lowest, affinity_score(i));
+        const double score_gap = affinity_score(*owner) - lowest;
         if (lowest < 0 || score_gap <= settings.weight.affinity + settings.score_tolerance) return {*owner};
       }
     }

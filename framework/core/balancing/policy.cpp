@@ -26,15 +26,14 @@ double replica_estimates::load(replica_index i) const {
 
 double replica_estimates::capacity(replica_index i) const {
   const replica_stats& stats = stats_->for_replica(i);
-  const double now = baseline().now_seconds;
-  return stats.workers * slow_start_share(stats, now, *settings_) * (1 - stats.capacity_cut(now));
+  return stats.workers * (1 - stats.capacity_cut(baseline().now_seconds));
 }
 
 double replica_estimates::utilization(replica_index i) const { return (load(i) + 1) / capacity(i); }
 
 double replica_estimates::latency(replica_index i) const {
   const replica_stats& stats = stats_->for_replica(i);
-  return expected_latency(stats, expected_speed(stats, baseline()), load(i), baseline());
+  return expected_latency(stats, expected_speed(stats, method_->times(i), baseline()), load(i), baseline());
 }
 
 double replica_estimates::cost(replica_index i) const { return forecast_of(i).cost; }
@@ -44,7 +43,8 @@ cost_scale replica_estimates::costs() const {
 }
 
 double replica_estimates::relative_service_time(replica_index i) const {
-  return expected_speed(stats_->for_replica(i), baseline()).times.service / baseline().median_times.service;
+  return expected_speed(stats_->for_replica(i), method_->times(i), baseline()).times.service /
+         baseline().median_times.service;
 }
 
 double replica_estimates::success_rate(replica_index i) const {
@@ -71,13 +71,13 @@ bool replica_estimates::is_ejected(replica_index i) const {
 }
 
 forecast replica_estimates::forecast_of(replica_index i) const {
-  forecast expected{expected_speed(stats_->for_replica(i), baseline()), success_rate(i)};
+  forecast expected{expected_speed(stats_->for_replica(i), method_->times(i), baseline()), success_rate(i)};
   update_load(i, expected);
   return expected;
 }
 
 void replica_estimates::update_load(replica_index i, forecast& expected) const {
-  balancing::update_load(expected, stats_->for_replica(i), method_->counts(i), baseline(), *settings_);
+  balancing::update_load(expected, stats_->for_replica(i), method_->counts(i), baseline());
 }
 
 score_inputs replica_estimates::inputs(replica_index i, const forecast& expected) const {
@@ -85,6 +85,7 @@ score_inputs replica_estimates::inputs(replica_index i, const forecast& expected
   score_inputs inputs{.ejected = is_ejected(i),
                       .cost = expected.cost,
                       .costs = costs(),
+                      .slowness = expected.speed.slowness,
                       .load = expected.load,
                       .median_load = baseline().median_load[distance_index],
                       .zone = baseline().zone_terms[distance_index],
@@ -116,6 +117,10 @@ bool candidates::contains(replica_index i) const {
 
 float candidates::score(replica_index i) const {
   return cache_->contains(i) ? cache_->score(i) : computed_score(i, forecast_of(i));
+}
+
+double candidates::slowness(replica_index i) const {
+  return cache_->contains(i) ? cache_->forecast_of(i).speed.slowness : forecast_of(i).speed.slowness;
 }
 
 double candidates::soft_load_bound() const {

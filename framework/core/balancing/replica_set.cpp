@@ -45,6 +45,7 @@ void replica_set::set_flag(replica_index replica, health_flag flag, bool value) 
   if (!table_.set_flag(replica, flag, value)) return;
   if (!value && (flag == health_flag::unresponsive || flag == health_flag::draining))
     stats_.clear_outcomes(replica);
+  if (!value && flag == health_flag::draining) stats_.on_join(replica);
   if (flag == health_flag::no_load_probes) probing_.reset(replica);
   if (flag != health_flag::outside_aperture && flag != health_flag::no_load_probes) invalidate_candidates();
 }
@@ -65,8 +66,11 @@ void replica_set::invalidate_candidates() {
 // --- Attempt events ---
 
 void replica_set::on_attempt_start(const picked_replica& picked, time_point now) {
-  stats_.on_attempt_start(picked, now);
+  using enum service_stats::side_effect;
   shares_.record_pick(picked.replica, stats_.seconds_at(now));
+  const auto effect = stats_.on_attempt_start(picked, now);
+  if (effect == all_speeds) return invalidate_candidates();
+  if (effect == replica_speed) return invalidate_score(picked.replica);
   for (score_cache& cache : caches_) cache.invalidate(picked.replica, score_cache::change::load);
 }
 
@@ -96,7 +100,8 @@ std::optional<replica_index> replica_set::next_probe_target(random_source& rando
   if (caches_.empty()) return std::nullopt;
   const auto target = probing_.pick_target(caches_[last_cache_].eligible(), random);
   if (!target || has_flag(*target, health_flag::unreachable) ||
-      has_flag(*target, health_flag::no_load_probes) || stats_.has_fresh_report(*target, now))
+      has_flag(*target, health_flag::no_load_probes) ||
+      stats_.has_fresh_report(*target, caches_[last_cache_].group(), now))
     return std::nullopt;
   return probing_.try_start_probe(*target, now) ? target : std::nullopt;
 }
@@ -105,7 +110,7 @@ void replica_set::on_probe_response(replica_index replica, std::uint32_t generat
                                     const rpc::load_report& load, time_point now) {
   if (table_.generation_of(replica) != generation || !probing_.finish_probe(replica)) return;
   if (load.has(rpc::load_flag::draining)) set_flag(replica, health_flag::draining, true);
-  stats_.on_load_report(replica, load, now);
+  stats_.on_probe_response(replica, load, now);
   invalidate_score(replica);
 }
 
@@ -113,7 +118,7 @@ void replica_set::on_probe_response(replica_index replica, std::uint32_t generat
 
 const score_cache& replica_set::refresh_cache(const pick_args& args, time_point now) {
   const std::uint32_t group = args.group;
-  if (stats_.invalidate_after_burst()) invalidate_candidates();
+  if (stats_.invalidate_after_burst(group)) invalidate_candidates();
   const replica_estimates view(*settings_, table_, stats_, stats_.prepare_pick(group, now));
   auto found = caches_.begin();
   while (found != caches_.end() && !found->matches(args)) ++found;
@@ -177,7 +182,8 @@ std::uint32_t replica_set::redirect_threshold_for(const candidates& replicas,
   if (!stats.has_responded) return 0;
   const forecast& expected = cache.forecast_of(picked.replica);
   const redirect_inputs inputs{
-      .expected_load = stats.local_load + expected_other_load(stats, replicas.baseline()) + 1,
+      .expected_load = stats.local_loads[replicas.baseline().waits_long] +
+                       expected_other_load(stats, replicas.baseline()) + 1,
       .workers = static_cast<double>(stats.workers),
       .times = expected.speed.times,
       .cost = expected.cost,

@@ -85,6 +85,10 @@ class replica_set {
   /// of the replicas that were eligible in the last pick. On average, `options::probes_per_call` probes are
   /// due per pick that load reports can affect. A probe is skipped if its target has a fresh load report.
   std::optional<replica_index> next_probe_target(random_source& random, time_point now);
+  /// Returns the replica's number for the method of the last pick, whose times a probe should ask for.
+  std::uint16_t method_to_probe(replica_index replica) const {
+    return stats_.for_group(caches_[last_cache_].group()).times(replica).number;
+  }
   /// Records the response to a load probe. Does nothing if no probe to that replica is in flight.
   void on_probe_response(replica_index replica, std::uint32_t generation, const rpc::load_report& load,
                          time_point now);
@@ -134,6 +138,12 @@ class replica_set {
   /// Returns true if the replica is still responding promptly: it has sent a load report within the last
   /// `window`, and its expected latency is at most `window`.
   bool is_keeping_up(replica_index replica, std::uint32_t group, duration window, time_point now) const;
+  /// Returns true if the picked replica is in slow start for that method. REQUIRES: it is still present.
+  bool is_in_slow_start(const picked_replica& picked, time_point now) const {
+    return stats_.for_group(picked.group)
+        .times(picked.replica)
+        .is_in_slow_start(stats_.for_replica(picked.replica), stats_.seconds_at(now));
+  }
   /// Returns how long a typical replica would need for the requests that are in flight at `replica`. `group`
   /// selects the RPC method whose statistics are used. REQUIRES: `pick` has been called for `group`.
   duration queue_time(replica_index replica, std::uint32_t group) const;

@@ -10,11 +10,12 @@ namespace {
 constexpr std::size_t index_of(score_term term) { return static_cast<std::size_t>(term); }
 
 /// In the order of `score_term`.
-constexpr std::array<std::string_view, score_term_count> term_names{"ejected",  "cost",      "load",   "zone",
-                                                                    "affinity", "suspected", "metrics"};
+constexpr std::array<std::string_view, score_term_count> term_names{
+    "ejected", "cost", "slow", "load", "zone", "affinity", "suspected", "metrics"};
 
 term_values weights_by_term(const weights& weight) {
-  return {ejected_weight, weight.cost, weight.load, weight.zone, weight.affinity, weight.suspected, 1};
+  return {ejected_weight, weight.cost,     weight.slow,      weight.load,
+          weight.zone,    weight.affinity, weight.suspected, 1};
 }
 
 }  // namespace
@@ -24,6 +25,7 @@ term_values terms_of(const score_inputs& inputs) {
   term_values terms{};
   terms[index_of(score_term::ejected)] = inputs.ejected ? 1 : 0;
   terms[index_of(score_term::cost)] = inputs.costs.term(inputs.cost);
+  terms[index_of(score_term::slow)] = inputs.costs.slow_term(inputs.slowness);
   terms[index_of(score_term::load)] = (1 + excess / (2 + std::abs(excess))) / 2;
   terms[index_of(score_term::zone)] = inputs.zone;
   terms[index_of(score_term::suspected)] = inputs.suspected ? 1 : 0;

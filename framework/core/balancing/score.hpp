@@ -1,10 +1,11 @@
-// The replica score: S = sum of w_i * s_i over six built-in terms and the service's load metrics, with every
-// s_i in [0, 1]. The lowest score wins.
+// The replica score: S = sum of w_i * s_i over seven built-in terms and the service's load metrics, with
+// every s_i in [0, 1]. The lowest score wins.
 //
 // The main term, `cost`, is the expected time until a call succeeds, including the time lost to failures. It
 // multiplies a replica's speed by its requests in flight, as C3 and peak EWMA do. Measured speeds are noisy,
-// so the `load` term also evens out the requests in flight. Both terms saturate, so neither can drown out the
-// others. The remaining terms are penalties for health, locality and affinity.
+// so the `load` term also evens out the requests in flight. Those two minimize the mean latency. The `slow`
+// term lowers the tail, which consists of long calls at slow replicas. All three saturate, so none can drown
+// out the others. The remaining terms are penalties for health, locality and affinity.
 #pragma once
 
 #include <algorithm>
@@ -35,8 +36,14 @@ enum class score_term : std::size_t {
   ///   is the latency that each request in flight adds.
   /// - p is the method's success rate at the replica, and P is the time that a failure is assumed to cost.
   /// If T is stale or within its measured error of the median, or R is far above its average, the median T
-  /// applies. For a streaming method, x is multiplied by `stream_stats::slowdown`.
+  /// applies. T also does not exceed the median unless the replica's latency does. For a streaming method, x
+  /// is multiplied by `stream_stats::slowdown`.
   cost,
+  /// x / (1 + x), where x is E relative to the median of C. E is the amount by which the replica's service
+  /// time exceeds `pick_baseline::slow_threshold`. While E is positive, neither E nor T becomes stale. Both
+  /// are ignored if the replica is due for a retest (stats/retest_budget.hpp) or for a call of its slow
+  /// start.
+  slow,
   /// (1 + d / (2 + |d|)) / 2, where d is R minus the median of the replicas at the same distance. For a
   /// streaming method, d includes `stream_stats::excess_load`.
   load,
@@ -52,7 +59,7 @@ enum class score_term : std::size_t {
   /// The terms of the load metrics (stats/metric_terms.hpp), already weighted and added up.
   metrics,
 };
-inline constexpr std::size_t score_term_count = 7, built_in_term_count = score_term_count - 1;
+inline constexpr std::size_t score_term_count = 8, built_in_term_count = score_term_count - 1;
 
 /// The unweighted value of each term, indexed by `score_term`.
 using term_values = std::array<double, score_term_count>;
@@ -70,6 +77,10 @@ struct cost_scale {
   double relative(double cost) const { return adjusted(cost) / adjusted(median); }
   /// Returns `score_term::cost` for `cost`.
   double term(double cost) const { return relative(cost) / (1 + relative(cost)); }
+  /// Returns `score_term::slow` for a replica that needs `slowness` longer than the fast ones.
+  double slow_term(double slowness) const {
+    return slowness > 0 ? slowness / (slowness + adjusted(median)) : 0;
+  }
   /// Returns the inverse of the slope of `term` at `cost`, which converts a small difference between two
   /// scores back into seconds.
   double seconds_per_term(double cost) const {
@@ -82,6 +93,7 @@ struct score_inputs {
   bool ejected = false;
   double cost = 0;  // expected seconds until a call to this replica succeeds
   cost_scale costs;
+  double slowness = 0;     // in seconds (E)
   double load = 0;         // requests in flight at the replica (R)
   double median_load = 0;  // of the replicas at the same distance
   double zone = 0;

@@ -39,6 +39,8 @@ class score_cache {
            args.version_fits.data() == filter_.version_fits.data();
   }
 
+  std::uint32_t group() const { return filter_.group; }
+
   /// Forces a rebuild. Call it when a replica's health flags change.
   void invalidate_all() { is_built_ = false; }
   /// The part of a replica's forecast that is out of date.

@@ -382,9 +382,9 @@ void router_actor::send_control_frame(node_id node, attempt_id attempt,
 // Load probes are best effort. A probe that cannot be sent now is dropped, because another one will follow.
 void router_actor::perform(probe command) {
   if (const auto target = connections_.find(command.to))
-    (void)target->connection->send(
-        wire::encode(wire::load_query{core_.services()[command.service].name, command.service}),
-        net::connection::when_full::reject);
+    (void)target->connection->send(wire::encode(wire::load_query{core_.services()[command.service].name,
+                                                                 command.service, command.method}),
+                                   net::connection::when_full::reject);
 }
 
 // --- Streams ---------------------------------------------------------------------------------------

@@ -84,7 +84,7 @@ hosted_service* find_service(const service_table& services, std::string_view nam
 
 service_report make_report(const hosted_service& service, time_point now) {
   const auto guard = service.lock();
-  const auto recent = service.admission.times().averages(now);
+  const auto recent = service.admission.overall_averages();
   const auto unfinished = service.admission.in_flight() + service.admission.overdue();
   const auto running =
       static_cast<std::uint32_t>(service.shared_state.running.load(std::memory_order_relaxed));

@@ -64,6 +64,8 @@ admission::arriving_request incoming_request::as_arriving() const {
           .is_reentrant = head.attempt.admit_cycle,
           .is_long_poll = head.method->is_long_poll,
           .work = rpc::work_of(head.cost),
+          .method = method_number(),
+          .has_cost = head.cost != rpc::no_cost,
           .redirect_threshold = head.attempt.redirect_threshold,
           .arrived = head.arrived};
 }

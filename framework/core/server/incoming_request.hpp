@@ -104,6 +104,10 @@ class incoming_request final : public runtime::queued_request, public detail::po
   // --- On the event loop ---------------------------------------------------------------------------------
 
   admission::arriving_request as_arriving() const;
+  /// Returns the number of the called method for load reports.
+  std::uint16_t method_number() const {
+    return head.method != nullptr ? static_cast<std::uint16_t>(head.method->number) : admission::no_method;
+  }
   /// From now on, dropping the request puts it into `destination`. `service_state` must outlive the request.
   void admit(service_shared_state& service_state, std::shared_ptr<outbox> destination);
   bool was_admitted() const { return head.service_state != nullptr; }

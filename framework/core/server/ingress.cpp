@@ -319,7 +319,7 @@ void ingress::read_load_query(inbound_connection& peer, const wire::message& mes
   const auto query = wire::read_load_query(message);
   auto* const service = find_service(services_, query.service);
   if (service == nullptr || !service->is_serving()) return;
-  const auto load = dispatcher_.output().make_load_report(*service, peer.session, now);
+  const auto load = dispatcher_.output().make_load_report(*service, peer.session, now, query.method);
   peer.connection->send(wire::encode(wire::load_response{query.id, load}), when_full::reject);
 }
 

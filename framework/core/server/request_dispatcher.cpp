@@ -351,11 +351,11 @@ void request_dispatcher::record_completion(incoming_request& request) {
   const auto& run = request.execution;
   // A stream with a cost is work in progress, like a long handler, so it counts as load until it ends.
   const bool has_more_work = request.response.has_stream() && request.head.cost != rpc::no_cost;
+  const auto spent = run.is_complete() ? run.timings() : rpc::time_spent{};
   if (run.is_complete() && request.response.rejection() == nullptr && !has_more_work)
-    service->admission.record_times(state.ticket, run.timings(), request.response.failed(),
-                                    run.completed_at());
+    service->admission.record_times(state.ticket, spent, request.response.failed(), run.completed_at());
   // Write the load report while this request still counts as in flight, so that the report includes it.
-  if (state.session != nullptr) write_load(request);
+  if (state.session != nullptr) write_load(request, spent);
   if (!request.was_admitted()) return;
   admission_.release(service->admission, state.ticket, request.admission_outcome());
   state.is_in_flight = false;
@@ -364,10 +364,11 @@ void request_dispatcher::record_completion(incoming_request& request) {
   take_load_ticket(state);  // An overdue request has given up its ticket.
 }
 
-void request_dispatcher::write_load(incoming_request& request) const {
+void request_dispatcher::write_load(incoming_request& request, const rpc::time_spent& spent) const {
   const auto now = request.execution.is_complete() ? request.execution.completed_at() : runtime::now();
-  auto load = responder_.load_of(*request.dispatch.service, *request.dispatch.session, now);
-  if (request.execution.is_complete()) load.spent = request.execution.timings();
+  auto load =
+      responder_.load_of(*request.dispatch.service, *request.dispatch.session, now, request.method_number());
+  load.spent = spent;
   // If the handler has run, the caller needs this flag to distinguish shedding from a handler's error.
   if (const auto* const rejected = request.response.rejection())
     load.flags = load.flags | admission::load_flag_for(rejected->reason);

@@ -123,7 +123,7 @@ class request_dispatcher {
   /// Attaches the load report to the response, and stops counting the request as in flight.
   void record_completion(incoming_request& request);
   /// REQUIRES: the request has a session, and the lock of its service is held.
-  void write_load(incoming_request& request) const;
+  void write_load(incoming_request& request, const rpc::time_spent& spent) const;
   void release_if_overdue(incoming_request& request, time_point now) const;
   void on_stream_part(stream_part part);
 

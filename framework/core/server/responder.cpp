@@ -114,8 +114,8 @@ std::string responder::describe_unread_responses(const peer_budget& budget) cons
 }
 
 rpc::load_report responder::load_of(const hosted_service& service, const client_session& session,
-                                    time_point now) const {
-  auto load = admission_.report(service.admission, session.load_of(&service), now);
+                                    time_point now, std::uint16_t method) const {
+  auto load = admission_.report(service.admission, session.load_of(&service), now, method);
   // A stream opens quickly even if it then has to queue, so the averages miss that delay.
   if (service.shared_state.stream_waits.load(std::memory_order_relaxed) > 0)
     load.recent.queue_delay = std::max(load.recent.queue_delay, service.shared_state.last_stream_wait.load());
@@ -125,9 +125,9 @@ rpc::load_report responder::load_of(const hosted_service& service, const client_
 }
 
 rpc::load_report responder::make_load_report(const hosted_service& service, const client_session& session,
-                                             time_point now) const {
+                                             time_point now, std::uint16_t method) const {
   const auto guard = service.lock();
-  return load_of(service, session, now);
+  return load_of(service, session, now, method);
 }
 
 // NOLINTNEXTLINE(readability-make-member-function-const): it changes the log that this object owns

@@ -41,11 +41,11 @@ class responder {
 
   /// Returns the load of `service`, including the part that `session` causes. The report is valid until the
   /// next one is made. REQUIRES: the lock of `service` is held.
-  rpc::load_report load_of(const hosted_service& service, const client_session& session,
-                           time_point now) const;
+  rpc::load_report load_of(const hosted_service& service, const client_session& session, time_point now,
+                           std::uint16_t method) const;
   /// Like `load_of`, but takes the lock.
   rpc::load_report make_load_report(const hosted_service& service, const client_session& session,
-                                    time_point now) const;
+                                    time_point now, std::uint16_t method) const;
 
   /// Adds the request to its service's metrics, and to the request log.
   void record_status(incoming_request& request, code status);

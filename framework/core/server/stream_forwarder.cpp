@@ -134,8 +134,8 @@ void stream_forwarder::end(std::unique_ptr<incoming_request> request) {
     return send_end(*request, failure, *session, with_metadata::yes);
   }
   request->response.write_metadata(request->response.envelope);
-  request->response.envelope.set_load(
-      responder_.make_load_report(*request->dispatch.service, *session, runtime::now()));
+  request->response.envelope.set_load(responder_.make_load_report(*request->dispatch.service, *session,
+                                                                  runtime::now(), request->method_number()));
   responder_.send(std::move(request), *session);
 }
 
@@ -143,7 +143,8 @@ void stream_forwarder::send_end(const incoming_request& request, const std::opti
                                 client_session& session, with_metadata metadata) const {
   wire::reply_envelope final_reply;
   final_reply.set_attempt_id(request.attempt());
-  final_reply.set_load(responder_.make_load_report(*request.dispatch.service, session, runtime::now()));
+  final_reply.set_load(responder_.make_load_report(*request.dispatch.service, session, runtime::now(),
+                                                   request.method_number()));
   if (failure) final_reply.fail(*failure);
   if (metadata == with_metadata::yes) request.response.write_metadata(final_reply);
   // A long message or large error details may exceed a low size limit, which would close the connection.

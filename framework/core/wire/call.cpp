@@ -25,7 +25,10 @@ std::uint32_t credit_or_default(std::uint32_t wire_credit) {
 }
 
 std::uint32_t saturated_micros(duration value) {
-  return static_cast<std::uint32_t>(std::min<std::uint64_t>(to_micros(value), UINT32_MAX));
+  constexpr duration max = std::chrono::microseconds(UINT32_MAX);
+  // An unsigned division is cheaper, and every reply needs seven.
+  return static_cast<std::uint32_t>(
+      static_cast<std::uint64_t>(std::clamp(value, duration::zero(), max).count()) / (1us / duration(1)));
 }
 
 /// Returns a count that a peer has sent, within a range in which arithmetic on it is safe.
@@ -368,14 +371,19 @@ error_details details_of(const failure& source) {
   return decoded ? *std::move(decoded) : error_details();
 }
 
+constexpr std::uint16_t long_wait_flag = 4;  // beside those of `rpc::load_flag`
+
 void write_load(reply_header& header, const rpc::load_report& report) {
   header.in_flight = static_cast<float>(report.in_flight);
   header.connection_in_flight = static_cast<float>(report.caller_in_flight);
   header.workers = report.workers;
-  header.load_flags = static_cast<std::uint32_t>(report.flags);
+  header.load_flags = static_cast<std::uint16_t>(report.flags) | (report.is_long_wait ? long_wait_flag : 0);
+  header.method = report.method;
+  header.long_waits = static_cast<float>(report.long_waits);
   header.queue_micros = saturated_micros(report.recent.queue_delay);
   header.service_micros = saturated_micros(report.recent.service_time);
   header.service_age_micros = saturated_micros(report.recent.age);
+  header.long_run_service_micros = saturated_micros(report.recent.long_run_service_time);
   header.concurrency = report.recent.concurrency;
   header.request_queue_micros = saturated_micros(report.spent.queued);
   header.request_execution_micros = saturated_micros(report.spent.executing);
@@ -387,11 +395,15 @@ rpc::load_report read_load(const reply_header& header, std::string_view metrics)
   constexpr auto known_flags = static_cast<std::uint32_t>(rpc::load_flag::overloaded_and_draining);
   return {.in_flight = bounded_count(header.in_flight),
           .caller_in_flight = bounded_count(header.connection_in_flight),
+          .long_waits = bounded_count(header.long_waits),
           .workers = header.workers,
+          .method = header.method,
+          .is_long_wait = (header.load_flags & long_wait_flag) != 0,
           .recent = {.queue_delay = microseconds(header.queue_micros),
                      .service_time = microseconds(header.service_micros),
                      .concurrency = bounded_count(header.concurrency),
-                     .age = microseconds(header.service_age_micros)},
+                     .age = microseconds(header.service_age_micros),
+                     .long_run_service_time = microseconds(header.long_run_service_micros)},
           .flags = static_cast<rpc::load_flag>(header.load_flags & known_flags),
           .spent = {.queued = microseconds(header.request_queue_micros),
                     .executing = microseconds(header.request_execution_micros),

@@ -22,7 +22,8 @@ outgoing_message encode(const go_away& fields) {
 }
 
 outgoing_message encode(const load_query& fields) {
-  return outgoing_message(common_header{.kind = frame_kind::load_query, .id = fields.id}, fields.service);
+  return outgoing_message(load_query_header{{.kind = frame_kind::load_query, .id = fields.id}, fields.method},
+                          fields.service);
 }
 
 outgoing_message encode(const load_response& fields) {

@@ -33,7 +33,8 @@ struct go_away {
 /// Requests a load report.
 struct load_query {
   std::string_view service;
-  std::uint64_t id = 0;  // chosen by the caller
+  std::uint64_t id = 0;      // chosen by the caller
+  std::uint16_t method = 0;  // `load_report::method` of an earlier report from this replica, or 0
 };
 struct load_response {
   std::uint64_t id = 0;  // that of the query
@@ -58,7 +59,9 @@ inline cancel read_cancel(const message& source) { return {attempt_id{source.com
 inline ping read_ping(const message& source) { return {source.common().id}; }
 inline pong read_pong(const message& source) { return {source.common().id}; }
 go_away read_go_away(const message& source);
-inline load_query read_load_query(const message& source) { return {source.text(), source.common().id}; }
+inline load_query read_load_query(const message& source) {
+  return {source.text(), source.common().id, source.header<load_query_header>().method};
+}
 load_response read_load_response(const message& source);
 inline std::span<const std::byte> read_sync(const message& source) {
   return std::as_bytes(std::span(source.text().data(), source.text().size()));

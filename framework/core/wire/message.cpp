@@ -63,6 +63,7 @@ void write_frame(std::byte* output, const outgoing_message& message) {
 std::size_t header_size_of(frame_kind kind) {
   if (kind == frame_kind::request) return sizeof(request_header);
   if (kind == frame_kind::reply || kind == frame_kind::load_response) return sizeof(reply_header);
+  if (kind == frame_kind::load_query) return sizeof(load_query_header);
   return kind == frame_kind::credit ? sizeof(credit_header) : sizeof(common_header);
 }
 

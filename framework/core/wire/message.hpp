@@ -83,11 +83,19 @@ struct request_header {
 struct reply_header {
   common_header common{frame_kind::reply};
   float in_flight = 0, connection_in_flight = 0;
-  std::uint32_t workers = 0, load_flags = 0;
+  std::uint32_t workers = 0;
+  std::uint16_t load_flags = 0, method = 0;
   std::uint32_t queue_micros = 0, service_micros = 0, service_age_micros = 0;
   float concurrency = 0;
   std::uint32_t request_queue_micros = 0, request_execution_micros = 0, request_suspended_micros = 0;
   std::uint32_t stream_credit = 0;
+  std::uint32_t long_run_service_micros = 0;
+  float long_waits = 0;
+};
+
+struct load_query_header {
+  common_header common{frame_kind::load_query};
+  std::uint16_t method = 0, reserved[3]{};
 };
 
 struct credit_header {
@@ -95,8 +103,8 @@ struct credit_header {
   std::uint32_t bytes = 0, reserved = 0;
 };
 
-static_assert(sizeof(common_header) == 16 && sizeof(request_header) == 96 && sizeof(reply_header) == 64 &&
-              sizeof(credit_header) == 24);
+static_assert(sizeof(common_header) == 16 && sizeof(request_header) == 96 && sizeof(reply_header) == 72 &&
+              sizeof(load_query_header) == 24 && sizeof(credit_header) == 24);
 
 // --- Sending -------------------------------------------------------------------------------------------
 

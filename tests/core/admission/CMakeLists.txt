@@ -6,6 +6,7 @@ troupe_add_test(admission
     rate_limiter_test.cpp
     request_queue_test.cpp
     request_times_test.cpp
+    service_load_test.cpp
     stuck_detector_test.cpp
   LINKS troupe_admission
   SUITES slow)

@@ -78,3 +78,17 @@ TEST_CASE("a replica that was avoided reports its recovery with its next respons
   }
   CHECK(fixture.service_millis() < 15);
 }
+
+TEST_CASE("the long-run service time needs many requests, and an idle service does not forget it") {
+  troupe::admission::request_times times;
+  troupe::time_point now{};
+  const auto record = [&](troupe::duration service_time) {
+    times.record({.executing = service_time}, 1, false, now += 10s);
+    return times.averages(now);
+  };
+  for (int i = 0; i < 19; ++i) CHECK(record(100ms).long_run_service_time == 0s);
+  CHECK(troupe::to_seconds(record(100ms).long_run_service_time) == doctest::Approx(.1));
+  const auto after_long_request = record(300ms);
+  CHECK(after_long_request.service_time > 290ms);
+  CHECK(after_long_request.long_run_service_time < 120ms);
+}

@@ -26,7 +26,10 @@ troupe_add_test(balancing
     locality_test.cpp
     lowest_score_test.cpp
     score_cache_test.cpp
+    score_example_test.cpp
   LINKS troupe_balancing
   SUITES slow)
+target_compile_definitions(troupe_test_balancing
+  PRIVATE TROUPE_GUIDE="${PROJECT_SOURCE_DIR}/framework/docs/guides/load-balancing.md")
 # allocation_test.cpp replaces the global operator new, so it is compiled separately.
 set_source_files_properties(allocation_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -33,14 +33,11 @@ TEST_CASE("five consecutive failures eject a replica for about a second and then
   CHECK(trial.replica == 0);
   for (int i = 0; i < 20; ++i) CHECK(fixture.begin_attempt().replica != 0);
 
-  SUBCASE("a successful trial call restores the replica with slow start") {
+  SUBCASE("a successful trial call restores the replica") {
     fixture.now += 1ms;
     fixture.end_attempt(trial, fixture.now - 1ms);
     CHECK(fixture.term_value(0, score_term::ejected) == 0);
     CHECK(fixture.explain_replica(0).exclusion_reason.empty());
-    const double slow_start_load = fixture.term_value(0, score_term::load);
-    fixture.now += 3s;
-    CHECK(fixture.term_value(0, score_term::load) < slow_start_load);
   }
   SUBCASE("each failed trial call doubles the ejection time up to about 30 seconds") {
     picked_replica next_trial = trial;

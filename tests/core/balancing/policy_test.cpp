@@ -70,7 +70,7 @@ TEST_CASE("every policy gives a new replica a fair share of the calls") {
     const int early_calls = simulate_calls(fixture, 100)[new_replica];
     CHECK(early_calls >= 1);
     CHECK(early_calls <= 50);
-    fixture.now += 5s;  // Slow start is over.
+    fixture.now += 5s;
     const int later_calls = simulate_calls(fixture, 2000)[new_replica];
     CHECK(later_calls > 240);
     CHECK(later_calls < 600);

@@ -69,7 +69,7 @@ class replica_set_fixture {
     now += latency;
     end_attempt(picked, started, call_outcome, load);
   }
-  /// Completes ten identical calls on every replica, then advances the clock past slow start.
+  /// Completes ten identical calls on every replica, then advances the clock until their times are stale.
   void warm_up(duration latency = 1ms) {
     for (int round = 0; round < 10; ++round)
       for (replica_index i = 0; i < replicas.size(); ++i) complete_call(i, latency);

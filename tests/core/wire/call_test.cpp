@@ -459,5 +459,5 @@ TEST_CASE("a control frame is built without allocating") {
   const auto words = encode(cancel{{7}}).words() + encode(load_query{"shop.Cart"}).words();
   const auto after = allocations;
   CHECK(after == before);
-  CHECK(words == 2 + 4);
+  CHECK(words == 2 + 5);
 }

@@ -133,22 +133,30 @@ TEST_CASE("the fields of a reply are at the specified offsets") {
   envelope.set_attempt_id({10});
   envelope.set_load({.in_flight = 11,
                      .caller_in_flight = 12,
+                     .long_waits = 22,
                      .workers = 13,
-                     .recent = {.queue_delay = 14us, .service_time = 15us, .concurrency = 2.5, .age = 16us},
+                     .method = 23,
+                     .is_long_wait = true,
+                     .recent = {.queue_delay = 14us,
+                                .service_time = 15us,
+                                .concurrency = 2.5,
+                                .age = 16us,
+                                .long_run_service_time = 21us},
                      .flags = rpc::load_flag::draining,
                      .spent = {.queued = 17us, .executing = 18us, .suspended = 19us}});
   envelope.open_stream(20);
   const raw_message raw(envelope.message());
-  REQUIRE(raw.bytes.size() == 64);
+  REQUIRE(raw.bytes.size() == 72);
   CHECK(raw.get<uint8_t>(0) == 4);
-  CHECK(raw.get<uint8_t>(1) == 8);
+  CHECK(raw.get<uint8_t>(1) == 9);
   CHECK(raw.get<uint16_t>(2) == 4);
   CHECK(raw.get<uint32_t>(4) == 0);
   CHECK(raw.get<uint64_t>(8) == 10);
   CHECK(raw.get<float>(16) == 11);
   CHECK(raw.get<float>(20) == 12);
   CHECK(raw.get<uint32_t>(24) == 13);
-  CHECK(raw.get<uint32_t>(28) == 2);
+  CHECK(raw.get<uint16_t>(28) == 6);
+  CHECK(raw.get<uint16_t>(30) == 23);
   CHECK(raw.get<uint32_t>(32) == 14);
   CHECK(raw.get<uint32_t>(36) == 15);
   CHECK(raw.get<uint32_t>(40) == 16);
@@ -157,6 +165,8 @@ TEST_CASE("the fields of a reply are at the specified offsets") {
   CHECK(raw.get<uint32_t>(52) == 18);
   CHECK(raw.get<uint32_t>(56) == 19);
   CHECK(raw.get<uint32_t>(60) == 20);
+  CHECK(raw.get<uint32_t>(64) == 21);
+  CHECK(raw.get<float>(68) == 22);
 }
 
 TEST_CASE("each other kind of message has the specified number, header size and flags") {
@@ -175,13 +185,13 @@ TEST_CASE("each other kind of message has the specified number, header size and 
   check_header(handshake_frame(hello{}), 0, 2, 0, 0);
   check_header(handshake_frame(welcome{}), 1, 2, 0, 0);
   check_header(handshake_frame(rejection{{code::internal, "no"}}), 2, 2, 0, 0);
-  check_header(failed_reply.message(), 4, 8, 1, 0);
+  check_header(failed_reply.message(), 4, 9, 1, 0);
   check_header(encode(cancel{{7}}), 5, 2, 0, 7);
   check_header(encode(ping{7}), 6, 2, 0, 7);
   check_header(encode(pong{7}), 7, 2, 0, 7);
   check_header(encode(go_away{"it stops"}), 8, 2, 0, 0);
-  check_header(encode(load_query{"shop.Cart"}), 9, 2, 0, 0);
-  check_header(encode(load_response{0, {.metrics = "shop.Cart"}}), 10, 8, 0, 0);
+  check_header(encode(load_query{"shop.Cart"}), 9, 3, 0, 0);
+  check_header(encode(load_response{0, {.metrics = "shop.Cart"}}), 10, 9, 0, 0);
   check_header(last_item.message(), 11, 2, 8, 7);
   check_header(encode(credit{{7}, 4096}), 12, 3, 0, 7);
   check_header(encode(sync_bytes{}), 13, 2, 0, 0);
@@ -226,7 +236,7 @@ TEST_CASE("unknown fields of an extension are ignored") {
 
   // An extension without a failure does not make a reply fail.
   test::forged_message<reply_header> sent_reply;
-  sent_reply.header.load_flags = ~uint32_t{1};
+  sent_reply.header.load_flags = 0xfff2;
   sent_reply.extension().initAsAnyStruct(3, 20).getPointerSection()[19].setAs<capnp::Text>("a later field");
   sent_reply.payload().setAs<capnp::Text>("results");
   const auto received_reply = test::round_trip(sent_reply);

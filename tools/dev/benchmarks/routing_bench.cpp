@@ -24,7 +24,7 @@ using balancing::policy_kind;
 constexpr duration call_interval = 2us;
 constexpr duration service_time = 100us;
 
-/// A replica set in which every replica is reachable, has latency statistics, and is past slow start.
+/// A replica set in which every replica is reachable and has latency statistics.
 class replica_fixture {
  public:
   replica_fixture(std::uint32_t count, policy_kind kind) : policy_(balancing::make_policy(kind)) {

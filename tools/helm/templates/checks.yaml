@@ -87,7 +87,7 @@
     {{- end }}
   {{- end }}
   {{- $weight := 0.0 }}
-  {{- range $term, $default := dict "cost" 1 "load" 0.1875 "zone" 0.375 "affinity" 0.35 "suspected" 1 }}
+  {{- range $term, $default := dict "cost" 1 "slow" 0.5 "load" 0.1875 "zone" 0.375 "affinity" 0.35 "suspected" 1 }}
     {{- $weight = addf $weight (dig "weights" $term $default $policy) }}
   {{- end }}
   {{- range $policy.metrics }}

@@ -11,7 +11,7 @@ spec:
   {{- if not .autoscaled }}
   replicas: {{ .replicas }}
   {{- end }}
-  minReadySeconds: 5  # exceeds balancing.slow_start_window, so a new pod has its full load before an old one stops
+  minReadySeconds: 5  # lets all callers discover a new pod before an old one stops
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}

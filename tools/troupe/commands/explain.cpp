@@ -166,6 +166,10 @@ void print_candidates(admin::Explanation::Reader explanation) {
                short_state = state.substr(0, state.find_first_of(":,"));
     row.emplace_back(short_state, state_color(state));
     if (short_state != state) state_notes.push_back(text_of(candidate.getNode()) + " is " + state);
+    if (const auto micros = candidate.getInputs().getSlowStartMicros(); micros > 0 && is_scored)
+      state_notes.push_back(
+          text_of(candidate.getNode()) + " is in slow start for up to " + format_micros(micros) +
+          " more, so it gets a minimum share whatever its speed (balancing.slow_start_window)");
     output.add_row(std::move(row));
   }
   output.print();

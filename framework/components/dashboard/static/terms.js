@@ -9,6 +9,10 @@ const explanations = {
     "is that time relative to the median of all replicas, so a typical replica has 0.50. Damping keeps tiny " +
     "differences from mattering: before the two times are divided, the network latency that all replicas share is " +
     "subtracted from both, and a constant is added to both (4 ms).",
+  slow:
+    "How much longer the replica's handlers take than those of the fast replicas, beyond the measured error. The value " +
+    "is x / (1 + x), where x is that time relative to the median cost. It stays until a retest is fast, and is 0 while " +
+    "the replica is due for one.",
   load:
     "The requests in flight at the replica, compared with the median of the replicas at the same distance. The value " +
     "is 0.50 at the median, 0.75 with two requests more, and 0.25 with two fewer.",
@@ -50,7 +54,7 @@ export const formatTerms = terms =>
     .join(" + ");
 
 function describeCost({measured, latencyMicros, successRate, costMicros, medianCostMicros, relativeCost}) {
-  if (!measured) return "Not measured yet";
+  if (!measured) return "Not measured yet.";
   const failures =
     successRate < 0.995
       ? ` Latency is ${formatDuration(latencyMicros)}, and ${formatPercent(1 - successRate)} of calls fail.`
@@ -61,13 +65,21 @@ function describeCost({measured, latencyMicros, successRate, costMicros, medianC
   );
 }
 
+const describeSlowStart = ({slowStartMicros}) =>
+  slowStartMicros > 0 ? ` In slow start for up to ${formatDuration(slowStartMicros)} more.` : "";
+
 const formatRequests = count => String(Number(count.toFixed(1)));
 
 /// Describes the measurement behind a term of `candidate`, in its own unit.
 export function describeInput(name, {inputs, inFlight, isZoneShared}) {
   switch (name) {
     case "cost":
-      return describeCost(inputs);
+      return describeCost(inputs) + describeSlowStart(inputs);
+    case "slow":
+      return (
+        `slow: handlers take ${formatDuration(inputs.serviceMicros)}, ` +
+        `and the limit is ${formatDuration(inputs.serviceMicros - inputs.slownessMicros)}`
+      );
     case "load":
       return (
         `Requests in flight: about ${formatRequests(inputs.load)}; ` +

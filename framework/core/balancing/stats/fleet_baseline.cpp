@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cmath>
+#include <limits>
 #include <numeric>
-#include <utility>
 
 #include "balancing/cost_model.hpp"
 #include "balancing/stats/math.hpp"
@@ -12,7 +12,6 @@ namespace troupe::balancing {
 
 namespace {
 
-constexpr double max_age_seconds = .01;
 constexpr double call_weight_decay_seconds = 2;
 // Routers tend to prefer the same replica. This is the fraction of other routers' calls that is assumed to go
 // to the replica that this router picks.
@@ -25,16 +24,31 @@ constexpr double min_recent_weight = .1;  // a measurement with less weight is s
 constexpr double report_decay_latencies = 8;
 constexpr double min_report_decay_seconds = .001, max_report_decay_seconds = 10;
 
-/// Overwrites `values` with the `value` of each of the `replicas` that is `included`, and returns it.
-std::vector<double>& collect(std::span<const replica_stats> replicas, std::vector<double>& values,
-                             const auto& included, const auto& value) {
+/// Overwrites `values` with the `value(i)` of each replica below `count` that is `included(i)`, and returns
+/// it.
+std::vector<double>& collect(std::size_t count, std::vector<double>& values, const auto& included,
+                             const auto& value) {
   values.clear();
-  for (const replica_stats& replica : replicas)
-    if (included(replica)) values.push_back(value(replica));
+  for (std::size_t i = 0; i < count; ++i)
+    if (included(i)) values.push_back(value(i));
   return values;
 }
 
-constexpr auto has_report = [](const replica_stats& replica) { return replica.reported_at >= 0; };
+/// Returns the lower quartile, but not the lowest of three or more, because one broken replica may look fast.
+double fast_time(std::vector<double>& times) {
+  if (times.size() >= 3) {
+    std::ranges::nth_element(times, times.begin() + 1);
+    times[0] = times[1];
+  }
+  return quartile(times, 1, std::numeric_limits<double>::infinity());
+}
+
+constexpr std::uint32_t variance_window = 10 * rpc::latency_window;
+
+void update_variance(double& variance, double ratio, std::uint32_t window) {
+  const double deviation = std::min<double>(ratio, rpc::max_outlier_ratio) - 1;
+  variance += (deviation * deviation - variance) / window;
+}
 
 }  // namespace
 
@@ -45,54 +59,57 @@ void fleet_baseline::on_load_report(double now_seconds) {
 }
 
 void fleet_baseline::record_relative_latency(double ratio) {
-  const double deviation = std::min<double>(ratio, rpc::max_outlier_ratio) - 1;
-  relative_variance_ += (deviation * deviation - relative_variance_) / (10 * rpc::latency_window);
+  update_variance(relative_variance_, ratio, variance_window);
 }
 
-void fleet_baseline::refresh(std::span<const replica_stats> replicas, double now_seconds,
-                             std::vector<double>& scratch) {
-  const bool is_due = refreshed_at_ < 0 || now_seconds - refreshed_at_ >= max_age_seconds;
-  if (!std::exchange(has_stale_loads_, false) && !is_due) return;
-  values_.now_seconds = now_seconds;
-  refreshed_load_ = local_load_;
-  if (is_due) {
-    refreshed_at_ = now_seconds;
-    refresh_times(replicas, scratch);
-  }
-  refresh_loads(replicas, scratch);
+void fleet_baseline::record_relative_service_time(double ratio) {
+  service_samples_ += service_samples_ < variance_window;
+  update_variance(service_variance_, ratio, service_samples_);
 }
 
-void fleet_baseline::refresh_times(std::span<const replica_stats> replicas, std::vector<double>& scratch) {
-  const double now = values_.now_seconds;
-  const auto count = static_cast<double>(std::ranges::count_if(replicas, has_report));
+void fleet_baseline::refresh_times(std::span<const replica_stats> replicas,
+                                   std::span<const method_times> times, double now_seconds,
+                                   std::vector<double>& scratch) {
+  const std::size_t size = replicas.size();
+  const auto count = static_cast<double>(
+      std::ranges::count_if(replicas, [](const auto& replica) { return replica.reported_at >= 0; }));
   values_.min_lifetime = report_age_factor * std::max(count * report_interval_, values_.median_times.service);
+  values_.slow_start_seconds = to_seconds(settings_->slow_start_window);
 
   // If all work has become faster or slower, only the replicas that were measured since then show it.
-  const auto is_recent = [&](const replica_stats& replica) {
-    return replica.reported_times_weight(now, values_.min_lifetime) > min_recent_weight;
+  const auto is_recent = [&](std::size_t i) {
+    return times[i].weight(replicas[i], now_seconds, values_.min_lifetime) > min_recent_weight;
   };
-  const bool has_recent = std::ranges::any_of(replicas, is_recent);
-  const auto counts = [&](const auto& replica) {
-    return has_recent ? is_recent(replica) : replica.latency > 0;
-  };
-  const auto median_of = [&](const auto& value, double fallback) {
-    return quartile(collect(replicas, scratch, counts, value), 2, fallback);
+  bool has_recent = false;
+  for (std::size_t i = 0; i < size && !has_recent; ++i) has_recent = is_recent(i);
+  const auto counts = [&](std::size_t i) { return has_recent ? is_recent(i) : times[i].latency > 0; };
+  const auto median_of = [&](double method_times::*member, double fallback) {
+    return quartile(collect(size, scratch, counts, [&](std::size_t i) { return times[i].*member; }), 2,
+                    fallback);
   };
   replica_times& median = values_.median_times;
-  median.service = median_of([](const auto& replica) { return replica.times.service; }, median.service);
-  median.per_request =
-      median_of([](const auto& replica) { return replica.times.per_request; }, median.per_request);
-  const double latency = median_of([](const auto& replica) { return replica.latency; }, median.service);
+  median.service = std::max(median_of(&method_times::service, median.service), 1e-9);
+  median.per_request = median_of(&method_times::per_request, median.per_request);
+  const double latency = median_of(&method_times::latency, median.service);
+  values_.normal_latency = 1.05 * latency;
+  values_.max_workers = 1;
+  for (const replica_stats& replica : replicas)
+    values_.max_workers = std::max(values_.max_workers, replica.workers);
 
   // Three standard errors of a replica's average, which covers more requests if more are in flight.
-  const double samples =
-      rpc::latency_window * median_of([](const auto& replica) { return replica.concurrency; }, 1);
+  const double samples = rpc::latency_window * median_of(&method_times::concurrency, 1);
   values_.noise_factor = std::exp(3 * std::sqrt(relative_variance_ / samples));
+
+  // One standard error more, because even among equal replicas the lower quartile lies below the mean.
+  collect(
+      size, scratch, [&](std::size_t i) { return times[i].long_run_service > 0 && counts(i); },
+      [&](std::size_t i) { return times[i].long_run_service; });
+  values_.slow_threshold = fast_time(scratch) * std::exp(4 * std::sqrt(service_variance_ / samples));
 
   // A low reference, because stale measurements decay toward it, and a cold start makes many of them high.
   collect(
-      replicas, scratch, [](const auto& replica) { return replica.network_samples > 0; },
-      [](const auto& replica) { return replica.times.network; });
+      size, scratch, [&](std::size_t i) { return replicas[i].network_samples > 0; },
+      [&](std::size_t i) { return replicas[i].network; });
   median.network = quartile(scratch, 1, 0);
 
   values_.report_decay_time =
@@ -102,15 +119,20 @@ void fleet_baseline::refresh_times(std::span<const replica_stats> replicas, std:
   values_.report_freshness = decay_after(median.network, std::max(latency, 1e-9));
 }
 
-void fleet_baseline::refresh_loads(std::span<const replica_stats> replicas, std::vector<double>& scratch) {
-  collect(replicas, scratch, has_report, [](const auto& replica) { return replica.other_load; });
+void fleet_baseline::refresh_loads(std::span<const replica_stats> replicas, double local_load,
+                                   double now_seconds, std::vector<double>& scratch) {
+  values_.now_seconds = now_seconds;
+  refreshed_load_ = local_load;
+  collect(
+      replicas.size(), scratch, [&](std::size_t i) { return replicas[i].reported_at >= 0; },
+      [&](std::size_t i) { return replicas[i].other_loads[values_.waits_long]; });
   const double other_load = std::accumulate(scratch.begin(), scratch.end(), 0.);
   mean_other_load_ = scratch.empty() ? 0 : other_load / static_cast<double>(scratch.size());
   values_.median_other_load = quartile(scratch, 2, values_.median_other_load);
 
   // The ratio of the other load to this router's shows how many calls others send for each of this router's.
-  if (local_load_ > 0) {
-    const double sample = 1 + correlated_fraction * std::min(other_load / local_load_, 100.);
+  if (local_load > 0) {
+    const double sample = 1 + correlated_fraction * std::min(other_load / local_load, 100.);
     const double decay = decay_after(values_.now_seconds - weight_updated_at_, call_weight_decay_seconds);
     values_.local_call_weight = std::lerp(sample, values_.local_call_weight, decay);
     weight_updated_at_ = values_.now_seconds;
@@ -119,11 +141,11 @@ void fleet_baseline::refresh_loads(std::span<const replica_stats> replicas, std:
   values_.max_load = 0;
   for (std::size_t d = 0; d < distance_count; ++d) {
     collect(
-        replicas, scratch,
-        [&](const auto& replica) {
-          return replica.was_tried && replica.distance == static_cast<distance>(d);
+        replicas.size(), scratch,
+        [&](std::size_t i) {
+          return replicas[i].was_tried && replicas[i].distance == static_cast<distance>(d);
         },
-        [&](const auto& replica) { return effective_load(replica, values_, *settings_); });
+        [&](std::size_t i) { return effective_load(replicas[i], values_); });
     values_.median_load[d] = quartile(scratch, 2, 0);
     values_.max_load = std::max(values_.max_load, quartile(scratch, 4, 0));
   }

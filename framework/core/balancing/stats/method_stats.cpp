@@ -14,7 +14,6 @@ constexpr std::uint32_t success_window = 20;  // calls over which the latency of
 /// Added to the expected latency when deciding whether a response is slow, because a busy machine can delay
 /// any response by about this much.
 constexpr duration slow_floor = 4ms;
-constexpr double weight_decay_seconds = 10;
 constexpr double latencies_per_failure = 10;  // a failure is assumed to cost this many typical calls
 /// The rise of `score_term::zone` at each `distance`. With the default weights, a call leaves its process if
 /// it is expected to take 1.7 times as long there, and its zone or region at 3 times. Calls leave sooner if
@@ -24,30 +23,26 @@ constexpr std::array<double, distance_count> zone_steps{0, 1. / 3, 2. / 3, 2. / 
 }  // namespace
 
 void method_stats::reset(replica_index replica, bool present) {
-  if (replica >= counts_.size()) counts_.resize(replica + 1);
+  if (replica >= counts_.size()) counts_.resize(replica + 1), times_.resize(replica + 1);
+  times_[replica] = {};
   counts_[replica] = {};
   error_streaks_.reset(replica);
   streams_.reset(replica);
   outliers_.reset(replica, present);
 }
 
-void method_stats::record_timing(const timing& sample, time_point now, double now_seconds) {
+void method_stats::record_round_trip(duration round_trip, bool is_error, time_point now) {
   // The round-trip percentiles determine the hedging delay and the time that the load balancer charges for a
   // failure. To keep fast errors from lowering the percentiles, record an error as taking at least as long as
   // a typical success.
-  if (sample.is_error) {
-    if (success_samples_ > 0)
-      round_trip_.record(std::max(sample.round_trip, from_seconds(success_latency_)), now);
+  if (is_error) {
+    if (success_samples_ > 0) round_trip_.record(std::max(round_trip, from_seconds(success_latency_)), now);
     return;
   }
   if (success_samples_ == 0) invalidate();
   success_samples_ = std::min(success_samples_ + 1, success_window);
-  success_latency_ += (to_seconds(sample.round_trip) - success_latency_) / success_samples_;
-  round_trip_.record(sample.round_trip, now);
-  const double decay = decay_after(now_seconds - sums_updated_at_, weight_decay_seconds);
-  sums_updated_at_ = now_seconds;
-  group_service_sum_ = group_service_sum_ * decay + sample.service_time;
-  replica_service_sum_ = replica_service_sum_ * decay + sample.replica_service_time;
+  success_latency_ += (to_seconds(round_trip) - success_latency_) / success_samples_;
+  round_trip_.record(round_trip, now);
 }
 
 bool method_stats::record_response(replica_index replica, const error_streaks::response& response) {
@@ -58,24 +53,38 @@ bool method_stats::record_response(replica_index replica, const error_streaks::r
          response.received - error_streaks_.streak_start(replica) >= to_seconds(percentiles_.p99);
 }
 
+bool method_stats::record_long_wait(bool is_long_wait, double now_seconds) {
+  // A new replica has not seen the method wait yet, so its reports must not change the method back.
+  constexpr double min_stay_seconds = 60;
+  if (is_long_wait) long_wait_reported_at_ = now_seconds;
+  fleet_.set_waits_long(is_long_wait ||
+                        (waits_long() && now_seconds - long_wait_reported_at_ < min_stay_seconds));
+  return waits_long();
+}
+
 bool method_stats::is_slow(double seconds) const {
   return typical_latency_ > 0 &&
          seconds > settings_->slow_factor * (typical_latency_ + to_seconds(slow_floor));
 }
 
-void method_stats::refresh_percentiles(double now_seconds) {
+void method_stats::refresh_times(std::span<const replica_stats> replicas, double now_seconds,
+                                 std::vector<double>& scratch) {
+  fleet_.refresh_times(replicas, times_, now_seconds, scratch);
   refreshed_at_ = now_seconds;
   percentiles_ = {round_trip_.quantile(.5), round_trip_.quantile(.95), round_trip_.quantile(.99)};
 }
 
-void method_stats::refresh(const fleet_baseline& fleet, std::span<const replica_stats> replicas,
-                           double now_seconds, std::vector<double>& scratch) {
-  baseline_ = fleet.values();
-  baseline_.now_seconds = now_seconds;
+void method_stats::refresh(std::span<const replica_stats> replicas, double local_load, double now_seconds,
+                           std::vector<double>& scratch) {
+  fleet_.refresh_loads(replicas, local_load, now_seconds, scratch);
+  baseline_ = fleet_.values();
   has_stale_loads_ = false;
   const replica_times& median = baseline_.median_times;
-  const double weight = replica_service_sum_ > 0 ? group_service_sum_ / replica_service_sum_ : 0;
-  typical_latency_ = success_samples_ > 0 ? median.network + weight * median.service : 0;
+  const bool has_times =
+      std::ranges::any_of(times_, [](const method_times& times) { return times.latency > 0; });
+  const double typical_latency =
+      is_shared_ ? success_latency_ : median.network + (has_times ? median.service : 0);
+  typical_latency_ = success_samples_ > 0 ? typical_latency : 0;
   baseline_.failure_penalty =
       std::max(to_seconds(percentiles_.p99),
                latencies_per_failure * std::max(to_seconds(percentiles_.median), median.service));
@@ -118,8 +127,8 @@ void method_stats::refresh_costs(std::span<const replica_stats> replicas, std::v
   scratch.clear();
   for (replica_index i = 0; i < replicas.size(); ++i) {
     if (!replicas[i].has_responded) continue;
-    const double latency = expected_latency(replicas[i], expected_speed(replicas[i], baseline_),
-                                            effective_load(replicas[i], baseline_, *settings_), baseline_);
+    const double latency = expected_latency(replicas[i], expected_speed(replicas[i], times_[i], baseline_),
+                                            effective_load(replicas[i], baseline_), baseline_);
     scratch.push_back(
         expected_cost(latency, counts_[i].success_rate(baseline_, *settings_), counts_[i], baseline_));
   }
@@ -133,19 +142,18 @@ void method_stats::refresh_costs(std::span<const replica_stats> replicas, std::v
 void method_stats::refresh_zone_terms(std::span<const replica_stats> replicas, std::vector<double>& scratch) {
   const double now = baseline_.now_seconds;
   // Errors and a reduced capacity count as slowness.
-  const auto median_latency = [&](std::size_t distance_index, const auto& time_at_replica) {
+  const auto median_latency = [&](std::size_t distance_index, double method_times::*time_at_replica) {
     scratch.clear();
     for (replica_index i = 0; i < replicas.size(); ++i) {
       const replica_stats& stats = replicas[i];
       if (!stats.was_tried || stats.distance != static_cast<distance>(distance_index)) continue;
       const double latency =
-          to_seconds(settings_->cost_floor) + expected_speed(stats, baseline_).times.network +
-          expected_time(time_at_replica(stats), stats.reported_times_weight(now, baseline_.min_lifetime),
+          to_seconds(settings_->cost_floor) + expected_speed(stats, times_[i], baseline_).times.network +
+          expected_time(times_[i].*time_at_replica, times_[i].weight(stats, now, baseline_.min_lifetime),
                         baseline_.median_times.service);
       const double errors =
           1 - counts_[i].success_rate(baseline_, *settings_) + counts_[i].extra_error_share(baseline_);
-      const double capacity =
-          stats.weight * slow_start_share(stats, now, *settings_) * (1 - stats.capacity_cut(now));
+      const double capacity = stats.weight * (1 - stats.capacity_cut(now));
       scratch.push_back(latency * (1 + latencies_per_failure * errors) / capacity);
     }
     return quartile(scratch, 2, 0);
@@ -156,9 +164,8 @@ void method_stats::refresh_zone_terms(std::span<const replica_stats> replicas, s
   for (std::size_t near = 0, far = 1; far < distance_count; ++far) {
     if (!has_replicas[far]) continue;
     if (has_replicas[near]) {
-      const double slowdown =
-          std::max(1., median_latency(near, [](const auto& stats) { return stats.latency; }) /
-                           median_latency(far, [](const auto& stats) { return stats.times.service; }));
+      const double slowdown = std::max(
+          1., median_latency(near, &method_times::latency) / median_latency(far, &method_times::service));
       baseline_.zone_terms[far] = baseline_.zone_terms[near] + zone_steps[far] / (slowdown * slowdown);
     }
     near = far;

@@ -2,9 +2,9 @@
 // and ejections, the latency distribution, and the service-wide medians that the next pick compares replicas
 // with.
 //
-// Methods differ in cost, and one method may fail while the others work. Outcomes and ejections are therefore
-// tracked per replica and method group, whereas load and speed are tracked per replica only
-// (replica_stats.hpp). A single factor relates the group's service time to that of an average request.
+// Methods differ in cost, and one method may be slow or fail while the others work. Times, outcomes and
+// ejections are therefore tracked per replica and method group, whereas load is tracked per replica
+// (replica_stats.hpp).
 #pragma once
 
 #include <cstdint>
@@ -33,9 +33,10 @@ struct round_trip_times {
 class method_stats {
  public:
   /// `settings` must outlive this object. `salt` seeds the jitter of outlier ejection times, and should
-  /// differ for each `method_stats` object, including those in other routers.
-  method_stats(const options& settings, std::uint64_t salt)
-      : settings_(&settings), outliers_(settings, salt) {}
+  /// differ for each `method_stats` object, including those in other routers. `is_shared` is true for a group
+  /// of several methods.
+  method_stats(const options& settings, std::uint64_t salt, bool is_shared = false)
+      : settings_(&settings), is_shared_(is_shared), outliers_(settings, salt), fleet_(settings) {}
 
   /// Clears the statistics of `replica`, and marks its index as unused if `present` is false. Grows the
   /// per-replica tables if the index is new.
@@ -47,15 +48,8 @@ class method_stats {
   /// Clears the replica's counts of successes and failures, which are obsolete once the replica returns from
   /// an ejection.
   void clear_outcomes(replica_index replica, double now_seconds) { counts_[replica] = {0, 0, now_seconds}; }
-  /// The timing of one response. `service_time` is this request's time in its handler, and
-  /// `replica_service_time` is the replica's mean over all methods, both in seconds.
-  struct timing {
-    duration round_trip;
-    double service_time;
-    double replica_service_time;
-    bool is_error = false;  // true if the response was an application error
-  };
-  void record_timing(const timing& sample, time_point now, double now_seconds);
+  /// Records the round-trip time of a success or an application error.
+  void record_round_trip(duration round_trip, bool is_error, time_point now);
   /// Records a success or an application error. Returns true if the replica has returned improbably many
   /// errors in a row and should be ejected.
   bool record_response(replica_index replica, const error_streaks::response& response);
@@ -64,6 +58,13 @@ class method_stats {
   bool is_slow(double seconds) const;
   balancing::outlier_detector& outliers() { return outliers_; }
   stream_stats& streams() { return streams_; }
+  method_times& times(replica_index replica) { return times_[replica]; }
+  fleet_baseline& fleet() { return fleet_; }
+  /// Counts an attempt, and returns the number so far, which wraps around.
+  std::uint32_t count_call() { return ++call_count_; }
+  /// Takes note of `load_report::is_long_wait`, and returns whether the method now counts as one that waits
+  /// long.
+  bool record_long_wait(bool is_long_wait, double now_seconds);
 
   // --- Pick baseline ---
 
@@ -72,20 +73,24 @@ class method_stats {
   void invalidate() { refreshed_at_ = -1; }
   void invalidate_loads() { has_stale_loads_ = true; }
   bool has_stale_loads() const { return has_stale_loads_; }
-  /// Recomputes the percentiles of the round-trip time. `refresh` must follow.
-  void refresh_percentiles(double now_seconds);
+  /// Recomputes the percentiles of the round-trip time, and the medians of the replicas' times. `refresh`
+  /// must follow.
+  void refresh_times(std::span<const replica_stats> replicas, double now_seconds,
+                     std::vector<double>& scratch);
   bool is_refresh_due(double now_seconds, double interval) const {
     return refreshed_at_ < 0 || now_seconds - refreshed_at_ >= interval;
   }
-  /// Recomputes this method's medians and percentiles over all replicas, in O(replicas). Overwrites
-  /// `scratch`.
-  void refresh(const fleet_baseline& fleet, std::span<const replica_stats> replicas, double now_seconds,
+  /// Recomputes the rest of the baseline over all replicas, in O(replicas).
+  /// `local_load` is this router's. Overwrites `scratch`.
+  void refresh(std::span<const replica_stats> replicas, double local_load, double now_seconds,
                std::vector<double>& scratch);
-  /// Prepares for choosing a replica, by updating the fast-changing values that replicas are compared with
-  /// (`baseline_`): the current time and the mean load.
-  void prepare_pick(double now_seconds, const fleet_baseline& fleet, std::size_t replica_count) {
+  /// Updates the values of the baseline that change with every call.
+  void prepare_pick(double now_seconds, double local_load, std::uint32_t replica_count, bool may_retest) {
     baseline_.now_seconds = now_seconds;
-    baseline_.mean_load = fleet.mean_load(replica_count);
+    baseline_.mean_load = fleet_.mean_load(local_load, replica_count);
+    baseline_.call_count = call_count_;
+    baseline_.replica_count = replica_count;
+    baseline_.may_retest = may_retest;
   }
 
   // --- Accessors ---
@@ -96,6 +101,10 @@ class method_stats {
   const balancing::outlier_detector& outliers() const { return outliers_; }
   const stream_stats& streams() const { return streams_; }
   const outcome_counts& counts(replica_index replica) const { return counts_[replica]; }
+  const method_times& times(replica_index replica) const { return times_[replica]; }
+  const fleet_baseline& fleet() const { return fleet_; }
+  bool is_shared() const { return is_shared_; }
+  bool waits_long() const { return fleet_.values().waits_long; }
   round_trip_times round_trip() const { return percentiles_; }
 
  private:
@@ -104,18 +113,19 @@ class method_stats {
   void refresh_zone_terms(std::span<const replica_stats> replicas, std::vector<double>& scratch);
 
   const options* settings_;
+  bool is_shared_;
   balancing::outlier_detector outliers_;
   std::vector<outcome_counts> counts_;  // indexed by replica
+  std::vector<method_times> times_;     // indexed by replica
+  fleet_baseline fleet_;
+  std::uint32_t call_count_ = 0;
+  double long_wait_reported_at_ = 0;
   error_streaks error_streaks_;
   stream_stats streams_;
   double success_latency_ = 0;         // the mean round-trip time of a successful call, in seconds
   std::uint32_t success_samples_ = 0;  // the number of samples in `success_latency_`
   double typical_latency_ = 0;  // of this method at the median replica, without queue time; 0 if unknown
   latency_histogram round_trip_;
-  /// Decaying sums of this method's service times, and of the replicas' mean service times over all methods.
-  /// Their ratio shows how expensive this method is compared with an average request.
-  double group_service_sum_ = 0, replica_service_sum_ = 0;
-  double sums_updated_at_ = 0;
   pick_baseline baseline_;
   double refreshed_at_ = -1;
   bool has_stale_loads_ = false;

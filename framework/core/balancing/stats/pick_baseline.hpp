@@ -1,5 +1,5 @@
 // The reference values against which the load balancer compares each replica when it picks one: medians and
-// means over all replicas, normally for a single RPC method. Times are in seconds, and one-letter symbols
+// means over all replicas, for a single RPC method. Times are in seconds, and one-letter symbols
 // refer to the formulas in score.hpp.
 //
 // Values that change with every call are updated on each pick. The medians need a pass over all replicas, so
@@ -7,6 +7,8 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
+#include <limits>
 
 #include "balancing/replica.hpp"
 #include "balancing/stats/replica_stats.hpp"
@@ -15,14 +17,24 @@ namespace troupe::balancing {
 
 struct pick_baseline {
   // --- Updated on every pick ---
-  double now_seconds = 0;  // the current time, as returned by `service_stats::seconds_at`
-  double mean_load = 0;    // mean number of requests in flight per replica
+  double now_seconds = 0;   // the current time, as returned by `service_stats::seconds_at`
+  double mean_load = 0;     // mean number of requests in flight per replica
+  bool may_retest = false;  // true if the next call may go to a replica that was slow; see retest_budget.hpp
+  std::uint32_t call_count = 0;  // the attempts of the method that this router has started; wraps around
+  std::uint32_t replica_count = 0;
 
-  // --- Updated on every refresh, and the same for all methods ---
+  // --- Updated on every refresh, by fleet_baseline.hpp ---
+  bool waits_long = false;  // true if replicas report that the method waits long (admission/service_load.hpp)
   /// The medians of the recently measured replicas. `network` is the lower quartile of all replicas.
   replica_times median_times{.service = 1e-3, .per_request = 1e-3};
   /// The factor by which a replica's average latency can differ from the median by chance.
   double noise_factor = 1;
+  /// A replica whose average latency is at most this, about the median, shows no sign of a longer queue,
+  /// unless it has fewer workers than another.
+  double normal_latency = 0;
+  std::uint32_t max_workers = 1;
+  /// A replica is slow if its service time exceeds this: the lower quartile plus the measured error.
+  double slow_threshold = std::numeric_limits<double>::infinity();
   double median_other_load = 0;
   double max_load = 0;
   std::array<double, distance_count> median_load{};  // of the replicas at each distance
@@ -35,8 +47,9 @@ struct pick_baseline {
   /// Measured times last at least this long. It grows if calls are rare, because the router would otherwise
   /// forget each replica before calling it again.
   double min_lifetime = 0;
+  double slow_start_seconds = 0;  // `options::slow_start_window`
 
-  // --- Updated on every refresh, for each method ---
+  // --- Updated on every refresh, by method_stats.hpp ---
   double failure_penalty = 0;  // time added to a replica's cost for each failure (P in score.hpp)
   double median_cost = 1;
   double p75_cost = 1;

@@ -16,8 +16,8 @@ inline constexpr std::uint32_t latency_window = 20;
 inline constexpr double max_outlier_ratio = 8;
 
 /// Returns the time in seconds for which an average over `samples` requests stays relevant. Callers avoid a
-/// slow replica for about this long, and then try it again. Few samples last less long, because the first
-/// requests of a process or a connection are unusually slow.
+/// slow replica for at least this long before they try it again. Few samples last less long, because the
+/// first requests of a process or a connection are unusually slow.
 inline double measurement_lifetime(std::uint32_t samples = latency_window) {
   return 3. * std::clamp(samples, 1u, latency_window) / latency_window;
 }

@@ -8,8 +8,8 @@
 namespace troupe::rpc {
 
 result<void> check_load_metric_name(std::string_view name) {
-  constexpr std::array<std::string_view, 7> built_in{"ejected",  "cost",      "load",   "zone",
-                                                     "affinity", "suspected", "metrics"};
+  constexpr std::array<std::string_view, 8> built_in{"ejected", "cost",     "slow",      "load",
+                                                     "zone",    "affinity", "suspected", "metrics"};
   const auto invalid = [name](const char* reason) {
     return error{code::invalid_argument, "invalid load metric name '" + std::string(name) + "'; " + reason};
   };

@@ -34,13 +34,16 @@ struct time_spent {
   constexpr duration total() const { return queued + in_handler(); }
 };
 
-/// Averages over a service's recent requests, for each unit of their cost. All zero if it has not completed
+/// Averages over a method's recent requests, for each unit of their cost. All zero if it has not completed
 /// any.
 struct recent_requests {
   duration queue_delay{0};   // `time_spent::queued`
   duration service_time{0};  // `time_spent::in_handler`
   float concurrency = 0;     // the requests in flight when a request arrived, including itself
   duration age{0};           // the time since the last of these requests ended
+  /// Like `service_time`, but it never forgets requests because the service was idle. It thus covers many
+  /// requests even under light load. Zero until there have been enough.
+  duration long_run_service_time{0};
 };
 
 /// The load of one service on one replica when the response was written. Each request counts with its cost
@@ -48,9 +51,13 @@ struct recent_requests {
 struct load_report {
   double in_flight = 0;         // admitted, unfinished requests from all callers, including this request
   double caller_in_flight = 0;  // those of `in_flight` from the caller that receives this report
+  double long_waits = 0;        // those of `in_flight` whose methods wait long (admission/service_load.hpp)
   std::uint32_t workers = 0;    // number of handlers that can execute in parallel; 0 if unknown
-  recent_requests recent{};
-  duration age{0};  // age of this report when it was sent; always 0 from a Troupe server
+  /// The replica's number for the called method, which a load query can name. 0 if there is none.
+  std::uint16_t method = 0;
+  bool is_long_wait = false;  // true if that method is one of those that wait long
+  recent_requests recent{};   // of that method
+  duration age{0};            // age of this report when it was sent; always 0 from a Troupe server
   load_flag flags = load_flag::none;
   time_spent spent;  // timing of the request being responded to; zero if not executed or not reported
   std::string_view metrics{};  // encoded as in load_metrics.hpp; owned by the report's source

@@ -35,6 +35,9 @@ void write_inputs(admin::ScoreInputs::Builder builder, const balancing::term_inp
   builder.setCostMicros(micros(inputs.cost));
   builder.setMedianCostMicros(micros(inputs.median_cost));
   builder.setRelativeCost(inputs.relative_cost);
+  builder.setServiceMicros(micros(inputs.service_time));
+  builder.setSlownessMicros(micros(inputs.slowness));
+  builder.setSlowStartMicros(micros(inputs.slow_start_left));
   builder.setLoad(inputs.load);
   builder.setMedianLoad(inputs.median_load);
   constexpr std::array distances{"same node", "same zone", "same region", "remote"};

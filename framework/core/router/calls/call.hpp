@@ -131,6 +131,7 @@ struct disconnect {
 struct probe {
   node_id to;
   service_ref service = 0;
+  std::uint16_t method = 0;  // see `wire::load_query`
 };
 using action = std::variant<send_attempt, cancel_attempt, finish, dial, disconnect, probe>;
 using actions = std::vector<action>;

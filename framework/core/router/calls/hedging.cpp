@@ -60,6 +60,11 @@ duration max_stall_delay(const call_state& call, duration p99, time_point since)
   return std::max((call.spec.deadline - since) / 3, std::max(p99, timer_wheel::tick));
 }
 
+/// A replica cannot warm up if its slow calls are cancelled, so they are hedged only after `max_stall_delay`.
+bool is_warming_up(const attempt_state& state, const service_state& service, time_point now) {
+  return is_replica_present(state, service) && service.replicas.is_in_slow_start(state.picked, now);
+}
+
 }  // namespace
 
 duration stall_delay(const options& settings, const call_state& call, const service_state& service,
@@ -78,6 +83,7 @@ bool is_slow_work(const call_state& call, const service_state& service, duration
     const time_point started = call.records[i].started;
     if (now - started >= max_stall_delay(call, service.replicas.round_trip(call.group()).p99, started))
       return false;
+    if (is_warming_up(state, service, now)) continue;
     if (!is_replica_present(state, service) ||
         !service.replicas.is_keeping_up(state.picked.replica, call.group(), threshold, now))
       return false;
@@ -128,7 +134,7 @@ hedge_plan plan_hedge(const options& settings, call_state& call, service_state& 
   const auto first = std::ranges::find_if(call.states, &attempt_state::in_flight);
   const time_point since = call.records[static_cast<std::size_t>(first - call.states.begin())].started;
   call.wake_at = std::max(now + timer_wheel::tick, since + stall_delay(settings, call, service, since));
-  if (call.counted_attempts() >= call.spec.max_attempts ||
+  if (call.counted_attempts() >= call.spec.max_attempts || is_warming_up(*first, service, now) ||
       !service.hedges.is_open(service.replica_count, now))
     return {};
   // These hedges are routine, so sending them to another version would distort a canary's share and latency.

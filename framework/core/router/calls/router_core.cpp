@@ -185,7 +185,7 @@ void router_core::send_probes(service_ref service, time_point now, actions& out)
   balancing::replica_set& replicas = services_[service].replicas;
   while (const auto due = replicas.next_probe_target(random_, now)) {
     ++counters_.probes;
-    out.push_back(probe{replicas.node_of(*due), service});
+    out.push_back(probe{replicas.node_of(*due), service, replicas.method_to_probe(*due)});
   }
 }
 

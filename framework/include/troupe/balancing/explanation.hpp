@@ -30,9 +30,12 @@ struct term_inputs {
   double cost = 0;           // the expected time until a call succeeds, including failed attempts
   double median_cost = 0;    // over all replicas
   double relative_cost = 1;  // `cost` as a multiple of the median, without the shared network latency
+  double service_time = 0;   // the lower of its recent and its long-run time in handlers; 0 if unknown
+  double slowness = 0;       // the part of it that the term `slow` counts
   double load = 0;           // requests from all callers in flight at the replica, weighted by cost
   double median_load = 0;    // of the replicas at the same distance
   balancing::distance distance = balancing::distance::same_zone;
+  double slow_start_left = 0;  // 0 unless the replica is in slow start
 };
 
 /// The state of one replica as the next pick would see it.

@@ -73,8 +73,8 @@ class replica_estimates {
   /// long polls. A request with a cost counts as that many. Each of this router's calls counts as more than
   /// one, because other routers tend to pick the same replica at the same time.
   double load(replica_index i) const;
-  /// Returns the number of handlers that the replica can execute in parallel. The result is reduced during
-  /// slow start and after the replica has rejected a request because of overload.
+  /// Returns the number of handlers that the replica can execute in parallel. The result is reduced
+  /// after the replica has rejected a request because of overload.
   double capacity(replica_index i) const;
   /// Returns (load + 1) / capacity, the replica's utilization if it gets one more request.
   double utilization(replica_index i) const;
@@ -184,6 +184,8 @@ class candidates : public replica_estimates {
   /// Returns the score of replica `i`, which may come from a cache. Lower is better. Returns -1, which beats
   /// every score, if the replica `needs_trial`.
   float score(replica_index i) const;
+  /// Returns the seconds behind the `slow` term of `score(i)`.
+  double slowness(replica_index i) const;
   /// Picks uniformly among the candidates whose score is within `options::score_tolerance` of the lowest, and
   /// also reports the runner-up's score. O(size).
   pick_result pick_lowest(random_source& random) const;

@@ -32,7 +32,10 @@ enum class policy_kind : std::uint8_t {
 /// The weights of the terms whose weighted sum is a replica's score; the lowest score wins. They must not be
 /// negative, and their sum must be below 16, which is the penalty for being ejected.
 struct weights {
-  double cost = 1;      // the expected time until a call succeeds
+  double cost = 1;  // the expected time until a call succeeds
+  /// How much longer the replica's handlers take than those of the fast replicas. Raising it lowers the p99
+  /// latency, but makes more calls wait for fast replicas.
+  double slow = .5;
   double load = .1875;  // the requests in flight at the replica
   double zone = .375;   // the distance to the replica, unless nearer replicas are queueing or slow
   /// How strongly calls with an affinity key prefer the replica that the key hashes to. Keep this below half
@@ -59,9 +62,9 @@ struct outlier_detection_options {
 struct balancing_options {
   balancing::weights weight;
   balancing::outlier_detection_options outlier_detection;
-  /// The time over which the assumed capacity of a new or returning replica ramps up from 25% to 100%. 0
-  /// disables slow start.
-  duration slow_start_window = 3s;
+  /// The time over which the minimum share of a replica that joins a running service rises, so that it warms
+  /// up even if it is slow at first. 0 disables slow start.
+  duration slow_start_window = 120s;
   /// Calls with an affinity key go to the replica that the key hashes to as long as that replica's load is at
   /// most this multiple of the mean load. Must be greater than 1.
   double hash_balance_factor = 1.25;

@@ -12,7 +12,7 @@ using namespace troupe::balancing::test;
 
 namespace {
 
-/// A load balancer with ten replicas that are past slow start. `owners` records the replica to which each
+/// A load balancer with ten replicas that have responded. `owners` records the replica to which each
 /// affinity key below 2,000 is initially routed.
 struct key_policy_fixture : replica_set_fixture {
   key_policy_fixture() : replica_set_fixture(10, policy_kind::consistent_hash) {

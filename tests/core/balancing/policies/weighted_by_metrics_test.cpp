@@ -17,8 +17,8 @@ TEST_CASE("weighted_by_metrics derives each replica's weight from its speed, cap
         fixture.complete_call(replica, load.recent.service_time, outcome::success, &load);
       }
     }
-    // Advance the clock past the end of slow start. The measured speed difference between the replicas decays
-    // meanwhile, so the test reads the expected ratio of picks from the load balancer's estimates.
+    // Advance the clock. The measured speed difference between the replicas decays meanwhile, so the test
+    // reads the expected ratio of picks from the load balancer's estimates.
     fixture.now += 3s;
     auto picks = fixture.count_picks(1000);
     const double slowdown =

@@ -10,31 +10,28 @@ using namespace troupe::balancing;
 
 namespace {
 
-/// The statistics of one method, for three replicas whose mean service time is 10 ms.
+/// The statistics of one method, for three replicas.
 struct method_fixture {
   method_fixture() {
     for (replica_index i = 0; i < 3; ++i) {
       method.reset(i, true);
-      replicas[i].apply_load_report({.recent = {.service_time = 10ms, .concurrency = 1}}, now_seconds);
+      replicas[i].apply_load({}, now_seconds);
     }
   }
   /// Records `count` responses with the given service time and 1 ms of network latency.
   void record_responses(int count, duration service_time) {
     for (int i = 0; i < count; ++i)
-      method.record_timing({.round_trip = service_time + 1ms,
-                            .service_time = to_seconds(service_time),
-                            .replica_service_time = .01},
-                           time_point{from_seconds(now_seconds)}, now_seconds);
+      method.record_round_trip(service_time + 1ms, false, time_point{from_seconds(now_seconds)});
+    for (replica_index i = 0; i < 3; ++i)
+      method.times(i).apply({.recent = {.service_time = service_time, .concurrency = 1}}, replicas[i]);
   }
   void refresh() {
-    method.refresh_percentiles(now_seconds);
-    fleet.refresh(replicas, now_seconds, scratch);
-    method.refresh(fleet, replicas, now_seconds, scratch);
+    method.refresh_times(replicas, now_seconds, scratch);
+    method.refresh(replicas, 0, now_seconds, scratch);
   }
 
   double now_seconds = 50;
   options settings;
-  fleet_baseline fleet{settings};
   std::vector<replica_stats> replicas = std::vector<replica_stats>(3);
   std::vector<double> scratch;
   method_stats method{settings, 1};
@@ -149,8 +146,7 @@ TEST_CASE("preparing a pick updates the time and the mean load but not the media
   fixture.record_responses(50, 10ms);
   fixture.refresh();
   const auto before = fixture.method.baseline();
-  for (int i = 0; i < 6; ++i) fixture.fleet.on_attempt_start(1);
-  fixture.method.prepare_pick(fixture.now_seconds + .005, fixture.fleet, 3);
+  fixture.method.prepare_pick(fixture.now_seconds + .005, 6, 3, false);
   CHECK(fixture.method.baseline().now_seconds == fixture.now_seconds + .005);
   CHECK(fixture.method.baseline().mean_load == doctest::Approx(2));
   CHECK(fixture.method.baseline().median_cost == before.median_cost);

@@ -32,7 +32,7 @@ TEST_CASE("a replica loses its traffic if its handlers await ten times as long a
 }
 
 TEST_CASE("a replica's expected latency at its usual load is the latency that it reports") {
-  replica_set_fixture fixture(1, policy_kind::dynamic_score, {{.slow_start_window = 0s}});
+  replica_set_fixture fixture(1);
   complete_awaiting_calls(fixture, {50ms}, 10);
   for (int i = 0; i < 9; ++i) (void)fixture.begin_attempt();
   (void)fixture.pick();

@@ -123,17 +123,163 @@ TEST_CASE("errors that are faster or slower than successes do not eject a health
   CHECK_FALSE(cluster.has_ejected());
 }
 
+// --- Slow replicas ------------------------------------------------------------------------------------
+
+TEST_CASE("a slow replica stays out of the p99 with any number of callers, and returns when it recovers") {
+  for (const std::size_t routers : {1u, 4u, 20u}) {
+    CAPTURE(routers);
+    virtual_cluster cluster(replicas_with({.wait_factor = 10, .begin = 20s, .end = 140s}, 1, 6), routers);
+    cluster.run({{.rate = 100, .end = 180s, .wait = 80ms}});
+    CHECK(cluster.traffic_share(0, 80s, 140s) < .004);
+    CHECK(cluster.traffic_share(0, 160s, 180s) > .1);
+  }
+}
+
+TEST_CASE("a replica that is twice as slow gets calls only if the fast ones are queueing") {
+  for (const double rate : {10., 55.}) {
+    CAPTURE(rate);
+    virtual_cluster cluster(replicas_with({.work_factor = 2}, 1, 3));
+    cluster.run({{.rate = rate, .end = 120s, .work = 40ms}});  // The fast ones can serve 50 calls a second.
+    CHECK(cluster.error_rate() == 0);
+    CHECK((cluster.traffic_share(0, 60s, 120s) < .02) == (rate < 50));
+  }
+}
+
+TEST_CASE("a slow replica returns within a minute even if calls are rare") {
+  virtual_cluster cluster(replicas_with({.wait_factor = 10, .begin = 60s, .end = 120s}, 1, 3));
+  cluster.run({{.rate = 3, .end = 240s, .wait = 80ms}});
+  CHECK(cluster.traffic_share(0, 180s, 240s) > .2);
+}
+
+TEST_CASE("a replica that is slow for one method keeps the calls of another") {
+  virtual_cluster cluster(replicas_with({.wait_factor = 10, .method = 1}, 1, 3));
+  cluster.run({{.rate = 100, .end = 90s, .wait = 20ms}, {.rate = 50, .end = 90s, .wait = 50ms, .method = 1}});
+  const auto share_of_method = [&](std::uint16_t method) {
+    return cluster.share_of(
+        [&](const call_record& call) { return call.replica == 0 && call.flow.method == method; }, 60s);
+  };
+  CHECK(share_of_method(0) > .2);
+  CHECK(share_of_method(1) < .005);
+}
+
+TEST_CASE("many methods learn from each other that a replica is slow") {
+  virtual_cluster cluster(replicas_with({.wait_factor = 10, .begin = 60s}, 1, 6), 4);
+  std::vector<call_flow> flows;
+  for (std::uint16_t method = 0; method < 10; ++method)
+    flows.push_back({.rate = 9, .end = 120s, .wait = 40ms + method * 10ms, .method = method});
+  cluster.run(flows);
+  CHECK(cluster.traffic_share(0, 60s, 120s) < .01);
+}
+
+TEST_CASE("a method that keeps calling a replica where it is slow does not starve that replica of another") {
+  virtual_cluster cluster(replicas_with({.wait_factor = 2.5, .method = 1}, 1, 3));
+  cluster.run({{.rate = 30, .end = 150s, .wait = 20ms, .method = 1, .key_count = 100},
+               {.rate = 100, .end = 30s, .wait = 20ms},
+               {.rate = 100, .begin = 60s, .end = 150s, .wait = 20ms}});
+  CHECK(cluster.share_of([](const call_record& call) { return call.replica == 0 && call.flow.method == 0; },
+                         120s) > .15);
+}
+
+TEST_CASE("healthy replicas are not ejected if more methods than groups differ in their times") {
+  virtual_cluster cluster(healthy_replicas(4));
+  std::vector<call_flow> flows;
+  for (std::uint16_t method = 0; method < 40; ++method)
+    flows.push_back({.rate = 5,
+                     .begin = method * 1s,
+                     .end = 90s,
+                     .wait = method % 2 == 0 ? 2ms : 100ms,
+                     .method = method});
+  cluster.run(flows);
+  CHECK_FALSE(cluster.has_ejected());
+}
+
+TEST_CASE("one replica that looks very fast does not make all others count as slow") {
+  virtual_cluster cluster(replicas_with({.wait_factor = .01}, 1, 3));
+  cluster.run({{.rate = 100, .end = 30s, .work = 15ms, .wait = 100ms}});
+  CHECK(cluster.traffic_share(0, 20s, 30s) < .75);
+}
+
+TEST_CASE("under light load, no replica counts as slow because of a few long calls") {
+  virtual_cluster cluster(healthy_replicas(3));
+  cluster.run(with_varying_times({.rate = 2, .end = 900s, .wait = 80ms}));
+  for (duration begin = 0s; begin < 900s; begin += 60s)
+    for (std::size_t replica = 0; replica < 3; ++replica)
+      CHECK(cluster.traffic_share(replica, begin, begin + 60s) > .1);
+}
+
+// --- Slow start ---------------------------------------------------------------------------------------
+
+TEST_CASE("a new replica that warms up only by serving gets its share, unless slow start is off") {
+  for (const std::size_t routers : {1u, 10u})
+    for (const duration window : {60s, 0s}) {
+      CAPTURE(routers);
+      options config;
+      config.balancing.slow_start_window = window;
+      virtual_cluster cluster(replicas_with({.wait_factor = 12, .joins_at = 10s, .cold_calls = 200}, 1, 3),
+                              routers, config);
+      cluster.run({{.rate = 60, .end = 90s, .wait = 50ms}});
+      CHECK(cluster.error_rate() == 0);
+      CHECK(cluster.traffic_share(0, 10s, 20s) < .1);
+      CHECK((cluster.traffic_share(0, 75s, 90s) > .25) == (window > 0s));
+    }
+}
+
+TEST_CASE("hedges do not keep a new replica from warming up") {
+  virtual_cluster cluster(replicas_with({.wait_factor = 12, .joins_at = 10s, .cold_calls = 200}, 1, 3));
+  cluster.run({{.rate = 60, .end = 130s, .wait = 50ms, .hedge = rpc::hedging::on}});
+  CHECK(cluster.traffic_share(0, 115s, 130s) > .25);
+}
+
+TEST_CASE("slow start ends for a replica that stays slow") {
+  virtual_cluster cluster(replicas_with({.wait_factor = 5, .joins_at = 10s}, 1, 3));
+  cluster.run({{.rate = 100, .end = 190s, .wait = 50ms}});
+  CHECK(cluster.traffic_share(0, 100s, 130s) > .03);
+  CHECK(cluster.traffic_share(0, 132s, 190s) < .01);
+}
+
+TEST_CASE("slow start ends as soon as the replica is fast") {
+  virtual_cluster cluster(replicas_with({.wait_factor = 10, .begin = 20s, .joins_at = 10s}, 1, 3));
+  cluster.run({{.rate = 100, .end = 120s, .wait = 50ms}});
+  CHECK(cluster.traffic_share(0, 60s, 120s) < .005);
+}
+
+TEST_CASE("slow start keeps no calls at a new replica that fails or hangs") {
+  for (const auto idempotency : {rpc::idempotency::none, rpc::idempotency::idempotent})
+    for (const replica_fault& fault : {replica_fault{.code = code::internal, .joins_at = 10s},
+                                       replica_fault{.wait_factor = 1e6, .joins_at = 10s}}) {
+      virtual_cluster cluster(replicas_with(fault, 1, 3));
+      cluster.run({{.rate = 100, .end = 130s, .wait = 50ms, .idempotency = idempotency}});
+      CHECK(cluster.share_of([](const call_record& call) { return call.failed || call.latency > 60ms; },
+                             10s) < .005);
+    }
+}
+
+TEST_CASE("slow start does not protect a slow replica from ejection under round robin") {
+  options config;
+  config.policy = balancing::policy_kind::round_robin;
+  virtual_cluster cluster(replicas_with({.wait_factor = 50, .joins_at = 10s}, 1, 4), 1, config);
+  cluster.run({{.rate = 100, .end = 70s, .wait = 10ms}});
+  CHECK(cluster.traffic_share(0, 30s, 70s) < .1);
+}
+
 // --- Handlers that wait for a backend -----------------------------------------------------------------
 
 TEST_CASE("identical replicas get equal shares of traffic if only some calls await a backend") {
   for (const double long_share : {.3, .5, .7, .9}) {
     CAPTURE(long_share);
     virtual_cluster cluster(healthy_replicas(4));
-    cluster.run({{.rate = 300 * (1 - long_share), .end = 10s, .work = 8ms},
-                 {.rate = 300 * long_share, .end = 10s, .work = 8ms, .wait = 400ms}});
-    check_even_shares(cluster, 4, 0s, 5s);
-    check_even_shares(cluster, 4, 5s, 10s);
+    cluster.run({{.rate = 300 * (1 - long_share), .end = 12s, .work = 8ms},
+                 {.rate = 300 * long_share, .end = 12s, .work = 8ms, .wait = 400ms}});
+    // A replica whose very first call is a long one is avoided for about a second.
+    check_even_shares(cluster, 4, 2s, 7s);
+    check_even_shares(cluster, 4, 7s, 12s);
   }
+}
+
+TEST_CASE("a replica that has had few calls at once gets its share if its latency is normal") {
+  virtual_cluster cluster(healthy_replicas(6), 20);
+  cluster.run({{.rate = 100, .end = 60s, .wait = 80ms}});
+  check_even_shares(cluster, 6, 40s, 60s);
 }
 
 TEST_CASE("replicas with a slow backend are avoided until the backend recovers") {
@@ -156,13 +302,15 @@ TEST_CASE("the default policy beats least_request if unequal replicas queue call
   SUBCASE("the backends differ in size") {
     for (const std::size_t slots : {1u, 1u, 1u, 2u, 4u, 4u}) replicas.push_back({.backend_slots = slots});
   }
-  const auto slow_share = [&](balancing::policy_kind policy) {
-    virtual_cluster cluster(replicas, 4, {{.policy = policy}});
+  const auto slow_share = [&](balancing::policy_kind policy, std::uint64_t seed = 1) {
+    virtual_cluster cluster(replicas, 4, {{.policy = policy}}, seed);
     cluster.run(with_varying_times({.rate = 110, .end = 300s, .wait = 80ms, .timeout = 3s}));
     CHECK(cluster.error_rate() == 0);
     return cluster.share_of([](const call_record& call) { return call.latency > 400ms; }, 5s);
   };
-  const double with_score = slow_share(balancing::policy_kind::dynamic_score);
+  double with_score = 0;  // Single runs vary by 10%.
+  for (std::uint64_t seed = 1; seed <= 3; ++seed)
+    with_score += slow_share(balancing::policy_kind::dynamic_score, seed) / 3;
   CHECK(with_score < .01);
   CHECK(with_score < slow_share(balancing::policy_kind::least_request) / 2);
 }

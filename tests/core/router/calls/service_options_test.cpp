@@ -96,6 +96,7 @@ TEST_CASE("the error for inconsistent service options names the service") {
   REQUIRE_FALSE(status);
   CHECK(status.error().message.starts_with("service shop.Cart: the sum of the balancing.weight options"));
   REQUIRE(config.services["shop.Cart"].set("suspected", "0"));
+  REQUIRE(config.services["shop.Cart"].set("slow", "0"));
   CHECK(config.validate());
 }
 

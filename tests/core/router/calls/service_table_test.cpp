@@ -195,7 +195,7 @@ TEST_CASE("a traffic policy overrides the node's own settings, which return when
 }
 
 TEST_CASE("an unresponsive replica gets no calls even if the combined weights exceed its penalty") {
-  router_fixture fixture(with_service("suspected", "14"));
+  router_fixture fixture(with_service("suspected", "13.5"));
   warm_up_replicas(fixture, 2);
   fixture.set_traffic_policy({.weights = {{"load", 13}}});
   fixture.core.on_keepalive_timeout(node_number(1), fixture.now, fixture.out);

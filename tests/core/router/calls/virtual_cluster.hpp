@@ -6,10 +6,12 @@
 #pragma once
 
 #include <algorithm>
+#include <cmath>
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -33,6 +35,7 @@ struct call_flow {
   duration timeout = 2s;
   std::uint16_t method = 0;
   rpc::idempotency idempotency = rpc::idempotency::idempotent;
+  rpc::hedging hedge = rpc::hedging::off;
   std::uint32_t first_key = 0, key_count = 0;  // first affinity key and key count (0 for calls without a key)
   troupe::code code = code::ok;                // the code that a healthy replica returns
 };
@@ -44,7 +47,10 @@ struct replica_fault {
   double work_factor = 1, wait_factor = 1;
   duration begin{0}, end = 24h;
   std::size_t backend_slots = ~std::size_t{0};  // further calls queue inside the backend, also if not faulty
-  duration connect_time{0};  // extra connection setup time, on top of the normal 0.5 to 5 ms
+  duration connect_time{0};               // extra connection setup time, on top of the normal 0.5 to 5 ms
+  std::optional<std::uint16_t> method{};  // if set, only this method has the fault
+  duration joins_at{0};                   // when the routers learn of the replica
+  std::uint32_t cold_calls = 0;           // if not 0, the fault fades over this many calls
 };
 
 struct call_record {
@@ -68,7 +74,8 @@ class virtual_cluster {
                                                                 mix(seed * 1000 + i), now_)});
       service_ = clients_.back().core->intern("test.Echo");
       for (int number = 0; number < std::ssize(faults); ++number)
-        clients_.back().core->on_node_changed(view_of(number), now_, actions_);
+        if (faults[static_cast<std::size_t>(number)].joins_at == 0s)
+          clients_.back().core->on_node_changed(view_of(number), now_, actions_);
     }
   }
 
@@ -83,6 +90,7 @@ class virtual_cluster {
         run_after(time, send);
       unfinished_ = events_.size();
     }
+    schedule_joins();
     while (unfinished_ > 0) {
       const auto event = events_.extract(events_.begin());
       now_ = event.key();
@@ -146,9 +154,9 @@ class virtual_cluster {
     replica_fault fault;
     std::vector<std::uint32_t> in_flight;  // requests in flight from each client
     std::deque<request> queue;             // the front request is executing
-    std::uint32_t suspended = 0;
-    admission::request_times times;
-    std::multiset<time_point> backend_busy_until;  // one element for each slot that has been used
+    std::uint32_t suspended = 0, executed = 0;
+    std::map<std::uint16_t, admission::request_times> times;  // by `load_report::method`
+    std::multiset<time_point> backend_busy_until;             // one element for each slot that has been used
   };
 
   void run_after(duration delay, std::function<void()> event) {
@@ -156,12 +164,25 @@ class virtual_cluster {
   }
   static std::size_t index_of(node_id node) { return node.value - node_number(0).value; }
 
+  void schedule_joins() {
+    for (std::size_t replica = 0; replica < replicas_.size(); ++replica) {
+      if (replicas_[replica].fault.joins_at == 0s) continue;
+      run_after(replicas_[replica].fault.joins_at, [this, replica] {
+        for (std::size_t i = 0; i < clients_.size(); ++i) {
+          clients_[i].core->on_node_changed(view_of(static_cast<int>(replica)), now_, actions_);
+          perform_actions(i);
+        }
+      });
+    }
+  }
+
   void begin_call(const call_flow& flow) {
     const std::size_t index = random_.below(static_cast<std::uint32_t>(clients_.size()));
     call_record record{.flow = flow, .sent = now_ - start};
     call_spec spec{.service = service_, .deadline = now_ + flow.timeout};
     spec.method.ordinal = flow.method;
     spec.traits.idempotency = flow.idempotency;
+    spec.traits.hedge = flow.hedge;
     if (flow.key_count > 0)
       spec.affinity = record.key = mix(flow.first_key + random_.below(flow.key_count) + 1);
     clients_[index].records[clients_[index].core->begin(spec, now_, actions_).value] = calls_.size();
@@ -187,7 +208,8 @@ class virtual_cluster {
       } else if (const auto* dialed = std::get_if<dial>(&next)) {
         connect(index, dialed->to);
       } else if (const auto* probed = std::get_if<probe>(&next)) {
-        run_after(network_latency, [this, index, node = probed->to] { respond_to_probe(index, node); });
+        run_after(network_latency,
+                  [this, index, query = *probed] { respond_to_probe(index, query.to, query.method); });
       }
     }
     if (caller.core->next_deadline() >= caller.timer) return;
@@ -208,15 +230,20 @@ class virtual_cluster {
     });
   }
 
-  rpc::load_report load_of(const server& replica, std::size_t index) const {
+  rpc::load_report load_of(server& replica, std::size_t index, std::uint16_t method) const {
     return {.in_flight = static_cast<double>(replica.queue.size() + replica.suspended),
             .caller_in_flight = static_cast<double>(replica.in_flight[index]),
             .workers = 1,
-            .recent = replica.times.averages(now_)};
+            .method = method,
+            .recent = replica.times[method].averages(now_)};
   }
+  rpc::load_report load_of(server& replica, const request& message) const {
+    return load_of(replica, message.client, number_of(message));
+  }
+  std::uint16_t number_of(const request& message) const { return calls_[message.record].flow.method + 1; }
 
-  void respond_to_probe(std::size_t index, node_id node) {
-    run_after(network_latency, [this, index, node, load = load_of(replicas_[index_of(node)], index)] {
+  void respond_to_probe(std::size_t index, node_id node, std::uint16_t method) {
+    run_after(network_latency, [this, index, node, load = load_of(replicas_[index_of(node)], index, method)] {
       clients_[index].core->on_frame_received(node, now_);
       clients_[index].core->on_probe_response(node, service_, load, now_);
     });
@@ -234,10 +261,9 @@ class virtual_cluster {
   void receive(request message) {
     server& replica = replicas_[index_of(message.sent.to)];
     const std::uint32_t limit = message.sent.redirect_threshold;
-    message.concurrency = load_of(replica, message.client).in_flight + 1;
+    message.concurrency = load_of(replica, message).in_flight + 1;
     if (limit > 0 && message.concurrency > limit)
-      return respond(message, rpc::attempt_outcome::redirected, code::unavailable,
-                     load_of(replica, message.client));
+      return respond(message, rpc::attempt_outcome::redirected, code::unavailable, load_of(replica, message));
     ++replica.in_flight[message.client];
     replica.queue.push_back(message);
     if (replica.queue.size() == 1) execute_next(replica);
@@ -246,8 +272,12 @@ class virtual_cluster {
   void execute_next(server& replica) {
     const request message = replica.queue.front();
     const call_flow& flow = calls_[message.record].flow;
-    const bool faulty = now_ - start >= replica.fault.begin && now_ - start < replica.fault.end;
-    const replica_fault fault = faulty ? replica.fault : replica_fault{};
+    const bool faulty = now_ - start >= replica.fault.begin && now_ - start < replica.fault.end &&
+                        replica.fault.method.value_or(flow.method) == flow.method;
+    replica_fault fault = faulty ? replica.fault : replica_fault{};
+    if (fault.cold_calls > 0)
+      fault.wait_factor =
+          std::lerp(fault.wait_factor, 1., std::min(1., 1. * replica.executed++ / fault.cold_calls));
     const bool fails = fault.code != code::ok && random_.uniform() < fault.share;
     const duration work = 20us + from_seconds(fails ? 0 : to_seconds(flow.work) * fault.work_factor);
     const duration wait = from_seconds(fails ? 0 : to_seconds(flow.wait) * fault.wait_factor);
@@ -257,8 +287,8 @@ class virtual_cluster {
       replica.queue.pop_front();
       ++replica.suspended;
       run_after(spent.suspended, [this, &replica, message, spent, status] {
-        replica.times.record(spent, message.concurrency, status != code::ok, now_);
-        rpc::load_report load = load_of(replica, message.client);
+        replica.times[number_of(message)].record(spent, message.concurrency, status != code::ok, now_);
+        rpc::load_report load = load_of(replica, message);
         --replica.suspended;
         load.spent = spent;
         --replica.in_flight[message.client];

@@ -33,7 +33,7 @@ class client_host {
   /// Completes a request. `server` is the target of its last attempt. Must be called exactly once per
   /// request.
   virtual void finish_request(request_ref ref, call_status status, server_index server) = 0;
-  virtual void send_probe(server_index server) = 0;
+  virtual void send_probe(server_index server, std::uint16_t method) = 0;
   /// Returns the servers that may receive the request according to current membership, in ascending order.
   /// The result is empty if no server is available.
   virtual std::span<const server_index> candidates(request_ref ref) const = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server.hpp"
+
 namespace troupe::simulator {
 
 policy_client::policy_client(const scenario& config, std::unique_ptr<policy> balancer, client_host& host)
@@ -44,7 +46,7 @@ policy_client::send_result policy_client::try_send(std::uint32_t slot, time_poin
   if (call.request.pick.candidates.empty()) return host_.wake_at(now + 10ms), send_result::held;
   const auto chosen = policy_->choose(call.request.pick, now);
   policy_->collect_probe_targets(now, probes_);
-  for (const auto server : probes_) host_.send_probe(server);
+  for (const auto server : probes_) host_.send_probe(server, number_of(0));
   probes_.clear();
   call.state = pending_request::phase::in_flight;
   call.server = chosen;

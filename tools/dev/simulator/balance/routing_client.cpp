@@ -127,7 +127,7 @@ void routing_client::execute_actions() {
       host_.cancel_attempt(pending_for(router::router_core::call_of(cancel->attempt))
                                .attempts[(cancel->attempt.value & 15) - 1]);
     } else if (const auto* probe_action = std::get_if<router::probe>(&action)) {
-      host_.send_probe(index_of(probe_action->to));
+      host_.send_probe(index_of(probe_action->to), probe_action->method);
     } else if (const auto* completion = std::get_if<router::finish>(&action)) {
       const pending_call& call = pending_for(completion->call);
       const bool succeeded = completion->winner && completion->winner != failed_attempt_;

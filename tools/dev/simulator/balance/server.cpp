@@ -50,6 +50,7 @@ admission::admission_decision server::admit(std::uint32_t slot, time_point now) 
   const request& call = requests_->request_of(entry);
   const auto decision = controller_.admit(service_, {.criticality = call.criticality,
                                                      .is_long_poll = call.is_long_poll,
+                                                     .method = number_of(call.method),
                                                      .redirect_threshold = entry.redirect_threshold,
                                                      .arrived = now});
   if (decision.action != admission::admission_decision::kind::admit) return decision;
@@ -179,7 +180,7 @@ void server::complete(std::uint32_t slot, time_point now) {
   service_.record_times(entry.ticket, entry.spent, false, now);
   if (model_->discipline == discipline::fifo)
     queue_.finish(entry.start, admission::request_queue::ending::completed, entry.spent.executing, now);
-  entry.report = report(entry.router, now);
+  entry.report = report(entry.router, now, entry.ticket.method);
   entry.report.spent = entry.spent;
   entry.has_report = true;
   release(slot, admission::request_outcome::succeeded);
@@ -346,8 +347,8 @@ void server::set_frozen(bool frozen, time_point now, std::vector<std::uint32_t>&
   dispatch(now);
 }
 
-rpc::load_report server::report(std::uint32_t router, time_point now) const {
-  return controller_.report(service_, in_flight_by_router_[router], now);
+rpc::load_report server::report(std::uint32_t router, time_point now, std::uint16_t method) const {
+  return controller_.report(service_, in_flight_by_router_[router], now, method);
 }
 
 void server::take_snapshot(time_point now) {

@@ -24,6 +24,9 @@
 
 namespace troupe::simulator {
 
+/// Returns a server's number for a method of the scenario; see `rpc::load_report::method`.
+constexpr std::uint16_t number_of(std::uint32_t method) { return static_cast<std::uint16_t>(method + 1); }
+
 class server {
  public:
   server(const server_model& model, server_index index, std::uint32_t routers, request_table& requests,
@@ -77,7 +80,7 @@ class server {
   std::uint32_t suspended_count() const { return static_cast<std::uint32_t>(suspended_.size()); }
 
   /// Returns the current load report for `router`.
-  rpc::load_report report(std::uint32_t router, time_point now) const;
+  rpc::load_report report(std::uint32_t router, time_point now, std::uint16_t method = number_of(0)) const;
   /// Sets how stale the load reports from `delayed_report` are. The caller must then call `take_snapshot`
   /// periodically.
   void set_report_delay(duration delay) { report_delay_ = delay; }

@@ -237,7 +237,7 @@ void world::on_attempt_arrived(std::uint32_t slot) {
   if (host.is_sinkhole || host.failing_method == method) {
     ++requests_.request_of(entry).executions;
     entry.has_report = true;
-    entry.report = report(entry.server, entry.router);
+    entry.report = report(entry);
     return respond(slot, call_status::failure);
   }
   const auto decision = host.server.admit(slot, now_);
@@ -254,7 +254,7 @@ void world::on_attempt_arrived(std::uint32_t slot) {
 void world::redirect(std::uint32_t slot) {
   attempt& entry = requests_.attempt(slot);
   entry.has_report = true;
-  entry.report = report(entry.server, entry.router);
+  entry.report = report(entry);
   // The attempt was never admitted, so count it as overhead, like a probe, rather than as an attempt.
   if (entry.sent_at >= start_ + scenario_.warm_up) ++counters_.redirected, --counters_.attempts;
   --series_.sent[series_index(entry)];
@@ -264,7 +264,7 @@ void world::redirect(std::uint32_t slot) {
 void world::reject(std::uint32_t slot, admission::reject_reason reason) {
   attempt& entry = requests_.attempt(slot);
   entry.has_report = true;
-  entry.report = report(entry.server, entry.router);
+  entry.report = report(entry);
   entry.report.flags = entry.report.flags | admission::load_flag_for(reason);
   entry.advice = admission::retry_advice_for(entry.kind);
   if (entry.sent_at >= start_ + scenario_.warm_up) ++counters_.rejected;
@@ -289,7 +289,7 @@ void world::respond(std::uint32_t slot, call_status status) {
   attempt& entry = requests_.attempt(slot);
   entry.status = status;
   if (scenario_.network.report_delay > duration{0} && entry.has_report && status == call_status::success) {
-    entry.report = report(entry.server, entry.router);
+    entry.report = report(entry);
     // The load report is deliberately stale, but this request's own timings must be current.
     entry.report.spent = entry.spent;
   }
@@ -351,7 +351,7 @@ void world::expire_next_request(time_point deadline) {
 
 // --- Probes ---
 
-void world::send_probe(server_index index) {
+void world::send_probe(server_index index, std::uint16_t method) {
   if (now_ >= start_ + scenario_.warm_up) ++counters_.probes;
   std::uint32_t slot = 0;
   if (free_probes_.empty()) {
@@ -361,7 +361,7 @@ void world::send_probe(server_index index) {
     slot = free_probes_.back();
     free_probes_.pop_back();
   }
-  probes_[slot] = {current_router_, index, now_, {}};
+  probes_[slot] = {current_router_, index, now_, method, {}};
   events_.push(now_ + one_way_delay(current_router_, index), {balance_event::kind::probe_arrives, slot});
 }
 
@@ -369,7 +369,7 @@ void world::on_probe_arrived(std::uint32_t slot) {
   pending_probe& pending = probes_[slot];
   if (!machines_[pending.server].is_up || machines_[pending.server].server.is_frozen())
     return free_probes_.push_back(slot);
-  pending.load = report(pending.server, pending.router);
+  pending.load = report(pending.server, pending.router, pending.method);
   events_.push(now_ + one_way_delay(pending.router, pending.server),
                {balance_event::kind::probe_response_arrives, slot});
 }
@@ -382,10 +382,10 @@ void world::on_probe_response_arrived(std::uint32_t slot) {
   });
 }
 
-rpc::load_report world::report(server_index index, std::uint32_t router) const {
+rpc::load_report world::report(server_index index, std::uint32_t router, std::uint16_t method) const {
   const machine& host = machines_[index];
   if (host.is_sinkhole) return {.workers = scenario_.servers.workers};
-  return scenario_.network.report_delay == duration{0} ? host.server.report(router, now_)
+  return scenario_.network.report_delay == duration{0} ? host.server.report(router, now_, method)
                                                        : host.server.delayed_report(router, now_);
 }
 

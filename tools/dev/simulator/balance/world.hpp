@@ -89,6 +89,7 @@ class world : public client_host, public ground_truth {
     std::uint32_t router = 0;
     server_index server = 0;
     time_point sent_at{};
+    std::uint16_t method = 0;
     rpc::load_report load;
   };
 
@@ -97,7 +98,7 @@ class world : public client_host, public ground_truth {
                            std::uint32_t redirect_threshold) override;
   void cancel_attempt(attempt_ref ref) override;
   void finish_request(request_ref ref, call_status status, server_index index) override;
-  void send_probe(server_index index) override;
+  void send_probe(server_index index, std::uint16_t method) override;
   std::span<const server_index> candidates(request_ref ref) const override;
   void wake_at(time_point time) override;
 
@@ -142,7 +143,10 @@ class world : public client_host, public ground_truth {
 
   std::uint32_t zone_of(std::uint32_t index) const { return index % scenario_.network.zones; }
   duration one_way_delay(std::uint32_t router, server_index index) const;
-  rpc::load_report report(server_index index, std::uint32_t router) const;
+  rpc::load_report report(server_index index, std::uint32_t router, std::uint16_t method) const;
+  rpc::load_report report(const attempt& entry) {
+    return report(entry.server, entry.router, number_of(requests_.request_of(entry).method));
+  }
   double draw_work();
   /// Fills in a request with random values. Returns its affinity key, if it has one.
   std::optional<std::uint64_t> draw_request(request& call);
