@@ -43,7 +43,8 @@ class overload_state {
   void on_miss(duration timeout, time_point now) {
     if (is_patient()) missed_ = {}, max_retest_size_ = 0, began_ = now;
     missed_ = std::max(missed_, timeout);
-    if (phase_ != phase::strict) enter(phase::strict, now);
+    // A retest that began with the first backlog still in the queue would allow that size for a long time.
+    if (phase_ != phase::strict) enter(phase::strict, is_patient() ? now + overload_hold_time : now);
     on_rejection(now);
   }
   void on_rejection(time_point now) {
