@@ -81,8 +81,9 @@ class timeout_warning {
              " keep timing out. Run `troupe actor stats` to see whether the store is slow or an actor is "
              "busy";
     return "over 10% of the handlers of " + methods +
-           " keep timing out. If they wait for an overloaded dependency, set hosting.max_concurrency. If "
-           "they wait for events, declare $Troupe.longPoll. Otherwise, check their dependencies or raise "
+           " keep timing out. If they wait for an overloaded dependency, call it through a "
+           "troupe::connection_pool, or set hosting.max_concurrency. If they wait for events, declare "
+           "$Troupe.longPoll. Otherwise, check their dependencies or raise "
            "the timeout";
   }
 
