@@ -119,7 +119,7 @@
 #   bytes 20..23  how many of those arrived on this connection, as a 32-bit float
 #   bytes 24..27  how many handlers the service can execute in parallel
 #   bytes 28..29  flags: 1 the service is shedding load or is about to, 2 the server is shutting down, 4 the called
-#                 method waits long
+#                 method waits long, 8 this request was shed because the queue cannot meet its deadlines
 #   bytes 30..31  the server's number for the called method, or 0. The averages below are those of this method, and a
 #                 `load_query` can name it.
 #   bytes 32..35  average time until the handlers of recent requests started

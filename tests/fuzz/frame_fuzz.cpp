@@ -180,7 +180,8 @@ void consume(const rpc::load_report& load) {
   expect(load.recent.queue_delay >= 0s && load.recent.service_time >= 0s && load.recent.age >= 0s,
          "the durations in a load report are not negative");
   expect(std::isfinite(load.recent.concurrency), "the concurrency in a load report is finite");
-  expect(load.flags <= rpc::load_flag::overloaded_and_draining, "a load report has only known flags");
+  constexpr auto known_flags = rpc::load_flag::overloaded_and_draining | rpc::load_flag::shed;
+  expect((load.flags | known_flags) == known_flags, "a load report has only known flags");
   for (const double work : {load.in_flight, load.caller_in_flight})
     expect(std::isfinite(work) && work >= 0, "the work in a load report is finite and not negative");
   consume(std::uint64_t{load.workers});

@@ -46,6 +46,7 @@ constexpr code code_of(reject_reason reason) {
 
 /// Returns the flag for the load report that is sent to the caller with a rejection.
 constexpr rpc::load_flag load_flag_for(reject_reason reason) {
+  if (reason == reject_reason::queue_timeout) return rpc::load_flag::overloaded | rpc::load_flag::shed;
   return is_caused_by_load(reason) ? rpc::load_flag::overloaded : rpc::load_flag::none;
 }
 /// Returns the retry advice for a request that was shed. Only a first attempt may be retried: if a retry is

@@ -144,6 +144,11 @@ class replica_set {
         .times(picked.replica)
         .is_in_slow_start(stats_.for_replica(picked.replica), stats_.seconds_at(now));
   }
+  /// Returns true if the replica has shed one of this router's calls (`load_flag::shed`) at or after `since`.
+  bool has_shed_since(replica_index replica, time_point since) const {
+    const double shed_at = stats_.for_replica(replica).shed_at;
+    return shed_at >= 0 && shed_at >= stats_.seconds_at(since);
+  }
   /// Returns how long a typical replica would need for the requests that are in flight at `replica`. `group`
   /// selects the RPC method whose statistics are used. REQUIRES: `pick` has been called for `group`.
   duration queue_time(replica_index replica, std::uint32_t group) const;

@@ -392,7 +392,8 @@ void write_load(reply_header& header, const rpc::load_report& report) {
 
 rpc::load_report read_load(const reply_header& header, std::string_view metrics) {
   using std::chrono::microseconds;
-  constexpr auto known_flags = static_cast<std::uint32_t>(rpc::load_flag::overloaded_and_draining);
+  constexpr auto known_flags =
+      static_cast<std::uint32_t>(rpc::load_flag::overloaded_and_draining | rpc::load_flag::shed);
   return {.in_flight = bounded_count(header.in_flight),
           .caller_in_flight = bounded_count(header.connection_in_flight),
           .long_waits = bounded_count(header.long_waits),

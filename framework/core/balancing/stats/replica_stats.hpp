@@ -48,6 +48,7 @@ struct alignas(64) replica_stats {
   double silent_since = -1;
   double reported_at = -1;  // when the replica measured its last load report; negative before the first
   double overload_cut_at = 0;
+  double shed_at = -1;        // when it last reported `load_flag::shed`; negative if it never has
   double slow_start_end = 0;  // in the past if the replica is not in slow start
   double network = 0;         // see `replica_times`; 0 if unknown
   double network_at = 0;      // when `network` was measured

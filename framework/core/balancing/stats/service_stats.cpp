@@ -118,6 +118,7 @@ void service_stats::on_attempt_end(replica_index replica, const attempt_result& 
       // too busy only for this particular request may be idle a moment later.
       if (attempt.load == nullptr || attempt.load->has(rpc::load_flag::overloaded))
         stats.cut_capacity(now_seconds);
+      if (attempt.load != nullptr && attempt.load->has(rpc::load_flag::shed)) stats.shed_at = now_seconds;
       break;
     case outcome::rate_limited:
       return method.outliers().repeat_trial(replica, attempt.started);

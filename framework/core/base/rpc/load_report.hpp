@@ -18,6 +18,9 @@ enum class load_flag : std::uint8_t {
   overloaded = 1,  // the replica is shedding load or is about to; callers should send less
   draining = 2,    // the replica is shutting down; callers should use other replicas
   overloaded_and_draining = 3,
+  /// This request was shed because the replica's queue cannot meet its deadlines, and not at a configured
+  /// limit.
+  shed = 8,
 };
 
 constexpr load_flag operator|(load_flag left, load_flag right) {

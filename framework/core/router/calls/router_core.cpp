@@ -493,6 +493,7 @@ bool router_core::on_response(attempt_id attempt, const attempt_response& respon
     const auto* const node = peers_.find(record.node);
     report = {node == nullptr || node->status == node_status::gone ? node_id{} : record.node, true};
   }
+  report.was_shed = response.load != nullptr && response.load->has(rpc::load_flag::shed);
   return on_attempt_failed(*call, index, report, now, out);
 }
 
@@ -597,6 +598,11 @@ bool router_core::on_attempt_failed(call_state& call, std::size_t attempt, repli
                             ? route{}
                             : find_route(call, reuse::no, service, peers_, random_, now, out);
   known.has_untried_replica = untried.replica || untried.wait_until != never;
+  // An overloaded queue sometimes sheds nothing for a few timeouts; see admission/overload_state.hpp.
+  known.is_next_replica_shedding =
+      known.was_shed && untried.replica &&
+      service.replicas.has_shed_since(untried.replica->replica,
+                                      now - 3 * (call.spec.deadline - call.started));
 
   auto next = retry::decide(known);
   if (next.cost == retry::retry_cost::token && !service.budget->spend(now)) {
@@ -646,10 +652,12 @@ retry::facts router_core::facts_of(const call_state& call, const attempt_record&
           .code = last.code,
           .is_final = last.is_final || is_rate_limited(last),
           .is_abandoned = report.is_abandoned,
+          .was_shed = last.outcome == rpc::attempt_outcome::rejected && report.was_shed,
           .owner = !report.owner               ? retry::owner_claim::none
                    : report.owner == last.node ? retry::owner_claim::same_node
                                                : retry::owner_claim::other_node,
           .idempotency = spec.traits.idempotency,
+          .is_critical = spec.traits.criticality_or_normal() == rpc::criticality::critical,
           .target = call.target,
           .history = call.retries,
           .counted_attempts = call.counted_attempts(),

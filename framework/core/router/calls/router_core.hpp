@@ -174,8 +174,8 @@ class router_core {
  private:
   /// What a response reports about its failed attempt, apart from the fields of `attempt_record`.
   struct replica_report {
-    node_id owner{};            // the owner of the call's virtual actor, or 0 if it is unknown
-    bool is_abandoned = false;  // see `retry::facts`
+    node_id owner{};  // the owner of the call's virtual actor, or 0 if it is unknown
+    bool is_abandoned = false, was_shed = false;  // see `retry::facts`
   };
 
   // --- Node events ------------------------------------------------------------------------------------

@@ -20,9 +20,12 @@ delay_kind backoff_for(const facts& known) {
                                                                : delay_kind::backoff;
 }
 
-/// One replica's rejection or advice does not show that the whole service is overloaded. The router must
-/// also be throttling calls, or have no other replica to try.
+/// One replica's rejection or advice does not show that the whole service is overloaded. The best other
+/// replica must be shedding too, or the router must be throttling calls or have no other replica to try.
 bool is_service_overloaded(const facts& known) {
+  // The call would wait in a second queue, and could succeed there only by displacing another call. Only a
+  // critical call is worth that.
+  if (known.was_shed && known.is_next_replica_shedding && !known.is_critical) return true;
   if (known.is_discouraged) return known.is_throttling || !known.has_untried_replica;
   return known.code == code::resource_exhausted && known.is_throttling && !known.has_untried_replica;
 }

@@ -64,10 +64,12 @@ struct facts {
   troupe::code code = troupe::code::unavailable;
   bool is_final = false;      // the replica has forbidden a retry
   bool is_abandoned = false;  // the attempt was lost with its handler or its node, not with its connection
+  bool was_shed = false;      // it waited in a queue that cannot meet its deadlines
   owner_claim owner = owner_claim::none;
 
   // The call. The attempt counts include the attempt above.
   rpc::idempotency idempotency = rpc::idempotency::none;
+  bool is_critical = false;
   target_kind target = target_kind::any_replica;
   retry::history history{};
   std::uint32_t counted_attempts = 1, max_attempts = 3;
@@ -77,8 +79,9 @@ struct facts {
 
   // The service.
   bool has_untried_replica = true;
-  bool may_have_method = true;  // false if all replicas have advertised that they lack the method
-  bool is_throttling = false;   // the router is rejecting some new calls of this kind itself
+  bool is_next_replica_shedding = false;  // the replica that a retry would go to has recently shed a call too
+  bool may_have_method = true;            // false if all replicas have advertised that they lack the method
+  bool is_throttling = false;             // the router is rejecting some new calls of this kind itself
 };
 
 enum class stop_reason : std::uint8_t {

@@ -286,6 +286,28 @@ TEST_CASE("do-not-retry advice is followed and passed to the caller once most at
   CHECK(completion.advice == retry_advice::do_not_retry);
 }
 
+TEST_CASE("a shed call is retried only if the other replica has not shed one within three timeouts") {
+  router_fixture fixture;
+  warm_up_replicas(fixture, 2);
+  const auto count_attempts = [&](rpc::load_flag flags) {
+    fixture.out.clear();
+    fixture.start_call();
+    const rpc::load_report load{.flags = flags};
+    fixture.core.on_response(fixture.last<send_attempt>().attempt,
+                             {rpc::attempt_outcome::rejected, code::resource_exhausted, "overloaded", &load},
+                             fixture.now, fixture.out);
+    if (fixture.finished_count() == 0) fixture.respond(fixture.last<send_attempt>().attempt);
+    return fixture.sent_count();
+  };
+  constexpr auto at_limit = rpc::load_flag::overloaded, shed = at_limit | rpc::load_flag::shed;
+  CHECK(count_attempts(shed) == 2);
+  CHECK(count_attempts(shed) == 1);
+  CHECK(fixture.last<finish>().failure.code == code::resource_exhausted);
+  CHECK(count_attempts(at_limit) == 2);
+  fixture.advance(3100ms);
+  CHECK(count_attempts(shed) == 2);
+}
+
 TEST_CASE("a call is not retried on the only replica while that replica rejects most calls") {
   router_fixture fixture;
   fixture.connect_nodes(1);

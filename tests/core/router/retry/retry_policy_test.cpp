@@ -72,6 +72,15 @@ const rule rules[] = {
      stop(stop_reason::deadline, true)},
 
     // Overload.
+    {"a shed call is not retried on a replica that sheds too",
+     {.code = busy, .was_shed = true, .is_next_replica_shedding = true},
+     stop(stop_reason::overloaded)},
+    {"a call that met a configured limit may go there",
+     {.code = busy, .is_next_replica_shedding = true},
+     retry_with(retry_cost::free_retry)},
+    {"a critical call may displace another call there",
+     {.code = busy, .was_shed = true, .is_critical = true, .is_next_replica_shedding = true},
+     retry_with(retry_cost::free_retry)},
     {"a retry against a replica's advice takes a token",
      {.code = busy, .is_discouraged = true},
      retry_with(retry_cost::token)},
@@ -196,7 +205,8 @@ bool make_facts(std::size_t index, facts& known) {
   choose(known.counted_attempts, {1u, 3u});
   choose(known.lost_attempts, {0u, 2u, 3u});
   for (auto* flag : {&known.is_final, &known.is_abandoned, &known.has_time_left, &known.is_discouraged,
-                     &known.has_untried_replica, &known.may_have_method, &known.is_throttling})
+                     &known.has_untried_replica, &known.is_next_replica_shedding, &known.was_shed,
+                     &known.may_have_method, &known.is_throttling})
     choose(*flag, {false, true});
   return index == 0;
 }
