@@ -18,7 +18,8 @@ import tempfile
 from typing import Callable
 
 FAILS = -1
-WARM_UP_SECONDS = 8
+WARM_UP_SECONDS = 50  # long enough to fill the window of 100 responses that Traefik keeps for each replica
+COLD_FACTOR = 8
 
 
 @dataclasses.dataclass
@@ -31,12 +32,18 @@ class Scenario:
     slots: int = 2
     callers: int = 4
     timeout: float = 3
-    seconds: float = 33
+    seconds: float = 25  # of the measurement, which follows the warm-up
+    # If set, the last replica starts after the warm-up. It is then COLD_FACTOR times slower, and needs this many calls
+    # to reach its full speed.
+    cold_calls: int = 0
+
+    def cold_calls_of(self, replica):
+        return self.cold_calls if replica == self.replicas - 1 else 0
 
     def plan_calls(self, seed):
         """Returns (time, caller, method, microseconds of work at each replica) for each call."""
         rng, time, calls = random.Random(seed), 0, []
-        while (time := time + rng.expovariate(self.rate)) < self.seconds:
+        while (time := time + rng.expovariate(self.rate)) < WARM_UP_SECONDS + self.seconds:
             work = self.work(rng)
             micros = [round(1e6 * work * self.slowdown(replica, time)) for replica in range(self.replicas)]
             calls.append((time, rng.randrange(self.callers), "POST" if rng.random() < .2 else "GET", micros))
@@ -50,10 +57,13 @@ def last_replica_after_warm_up(slowdown):
 SCENARIOS = {
     "equal": Scenario("Equal replicas, 80% load", 120),
     "variable": Scenario("Equal replicas, exponential work, one caller, 70% load", 21, replicas=3, slots=1, callers=1,
-                         work=lambda rng: rng.expovariate(10), timeout=10, seconds=68),
+                         work=lambda rng: rng.expovariate(10), timeout=10, seconds=60),
     "unequal": Scenario("Service times differ up to sixfold, 65% load", 111,
                         lambda replica, time: (.5, .5, 1, 1, 2, 3)[replica]),
     "slow": Scenario("One replica becomes 10 times slower, 60% load", 90, last_replica_after_warm_up(10)),
+    "healed": Scenario("That replica has just recovered, 75% load", 112,
+                       lambda replica, time: 10 if replica == 5 and 25 <= time < WARM_UP_SECONDS else 1),
+    "cold": Scenario("A sixth replica starts, and needs 300 calls to warm up, 75% load", 112, cold_calls=300, seconds=60),
     "failing": Scenario("One replica fails every call, 60% load", 90, last_replica_after_warm_up(FAILS)),
     "overload": Scenario("Equal replicas, 150% load", 112, replicas=3),
 }
@@ -69,12 +79,13 @@ class Run:
         self.ports = set()
 
     def free_port(self):
+        """Returns a port below the ephemeral ones, so that no outgoing connection takes it before it is used."""
         while True:
-            with socket.create_server(("127.0.0.1", 0)) as probe:
-                port = probe.getsockname()[1]
-            if port not in self.ports:
-                self.ports.add(port)
-                return port
+            port = random.randrange(10_000, 20_000)
+            with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+                if port not in self.ports:
+                    self.ports.add(port)
+                    return port
 
     def write(self, text, suffix=""):
         path = self.directory / f"{len(list(self.directory.iterdir()))}{suffix}"
@@ -96,24 +107,36 @@ class Run:
 async def run_troupe(run, style, policy="dynamic_score"):
     """Returns the latency of each call in seconds, which is negative if the call failed."""
     scenario, seed_address = run.scenario, f"127.0.0.1:{run.free_port()}"
-    for index in range(scenario.replicas):
+
+    async def start_replica(index):
         address = ["--listen", "127.0.0.1:0", "--join", seed_address] if index else ["--listen", seed_address]
         await run.start("bench_proxies_node", "--name", f"replica-{index}", "--index", index, "--style", style,
-                        "--slots", scenario.slots, "--pool-threads", scenario.slots, *address)
+                        "--slots", scenario.slots, "--pool-threads", scenario.slots, "--cold-factor", COLD_FACTOR,
+                        "--cold-calls", scenario.cold_calls_of(index), *address)
+
+    initial_replicas = scenario.replicas - bool(scenario.cold_calls)
+    for index in range(initial_replicas):
+        await start_replica(index)
     await asyncio.sleep(1)
     plan = run.write("".join(f"{time} {caller} {method} {' '.join(map(str, micros))}\n"
                              for time, caller, method, micros in run.calls))
     callers = await run.start("bench_proxies_node", "--calls", plan, scenario.replicas, scenario.callers,
-                              round(scenario.timeout * 1000), seed_address, policy, stdout=asyncio.subprocess.PIPE)
+                              round(scenario.timeout * 1000), seed_address, policy, initial_replicas,
+                              stdout=asyncio.subprocess.PIPE)
+    if scenario.cold_calls:
+        await asyncio.sleep(1 + WARM_UP_SECONDS)  # The callers begin after a second.
+        await start_replica(initial_replicas)
     output, _ = await callers.communicate()
     if callers.returncode != 0:
         raise SystemExit(f"Troupe's callers exited with status {callers.returncode}")
     return [float(line) for line in output.split()]
 
 
-async def start_http_replica(run, index):
-    """Serves paths that list the work at each replica, and returns the port."""
+async def start_http_replica(run, index, port):
+    """Serves paths that list the work at each replica."""
     slots = asyncio.Semaphore(run.scenario.slots)
+    cold_calls = run.scenario.cold_calls_of(index)
+    slowdowns = (1 + (COLD_FACTOR - 1) * (1 - served / cold_calls) ** 4 for served in range(cold_calls))
 
     async def serve(reader, writer):
         with contextlib.suppress(asyncio.IncompleteReadError, ConnectionError, asyncio.CancelledError):
@@ -122,14 +145,13 @@ async def start_http_replica(run, index):
                 micros = int(path.split(b"/")[-1].split(b",")[index])
                 async with slots:
                     if micros > 0 and not reader.at_eof():  # Like Troupe, skip requests whose caller has left.
-                        await asyncio.sleep(micros / 1e6)
+                        await asyncio.sleep(micros / 1e6 * next(slowdowns, 1))
                 status = b"200 OK" if micros >= 0 else b"503 Service Unavailable"
                 writer.write(b"HTTP/1.1 " + status + b"\r\nContent-Length: 0\r\n\r\n")
         writer.close()
 
-    server = await asyncio.start_server(serve, "127.0.0.1", 0)
+    server = await asyncio.start_server(serve, "127.0.0.1", port)
     run.stack.callback(server.close)
-    return server.sockets[0].getsockname()[1]
 
 
 def write_config(run, template, **values):
@@ -165,7 +187,10 @@ def traefik_command(run, port, replica_ports):
 
 async def run_proxy(run, make_command):
     """Like `run_troupe`, for a proxy in front of HTTP replicas."""
-    replica_ports = [await start_http_replica(run, index) for index in range(run.scenario.replicas)]
+    replica_ports = [run.free_port() for _ in range(run.scenario.replicas)]
+    for index, port in enumerate(replica_ports):
+        if not run.scenario.cold_calls_of(index):
+            await start_http_replica(run, index, port)
     ports = [run.free_port() for _ in range(run.scenario.callers)]
     for port in ports:
         await run.start(*make_command(run, port, replica_ports))
@@ -186,7 +211,11 @@ async def run_proxy(run, make_command):
                 return clock() - start - time
         return FAILS
 
-    return await asyncio.gather(*(measure(*call) for call in run.calls))
+    latencies = asyncio.gather(*(measure(*call) for call in run.calls))
+    if run.scenario.cold_calls:  # The proxies know its address already, and find it with their health checks.
+        await asyncio.sleep(start + WARM_UP_SECONDS - clock())
+        await start_http_replica(run, len(replica_ports) - 1, replica_ports[-1])
+    return await latencies
 
 
 CONTENDERS = {
@@ -201,11 +230,11 @@ CONTENDERS = {
 
 
 def summarize(calls, latencies):
-    """Returns the p99 latency of the successful calls in ms, and the percentage of failed calls."""
+    """Returns the p50 and p99 latency of the successful calls in ms, and the percentage of failed calls."""
     measured = [latency for call, latency in zip(calls, latencies, strict=True) if call[0] >= WARM_UP_SECONDS]
     successes = sorted(latency for latency in measured if latency >= 0)
-    p99 = successes[len(successes) * 99 // 100] * 1000 if successes else float("inf")
-    return p99, 100 * (1 - len(successes) / len(measured))
+    p50, p99 = (successes[len(successes) * percent // 100] * 1000 if successes else float("inf") for percent in (50, 99))
+    return p50, p99, 100 * (1 - len(successes) / len(measured))
 
 
 async def compare(scenario, seed):
@@ -218,17 +247,17 @@ async def compare(scenario, seed):
 def main():
     parser = argparse.ArgumentParser(prog="tools/dev/bench proxies", description=__doc__)
     parser.add_argument("--scenarios", nargs="+", choices=SCENARIOS, default=list(SCENARIOS))
-    parser.add_argument("--seeds", type=int, default=1, help="runs of each scenario; the table shows the medians")
+    parser.add_argument("--seeds", type=int, default=3, help="runs of each scenario; the table shows the medians")
     arguments = parser.parse_args()
     if not shutil.which("traefik"):
         print("Traefik is left out. To include it, install micromamba, or put Traefik 3.7 or later on PATH.")
         del CONTENDERS["Traefik"]
-    print("p99 latency of the successful calls in ms, and the share of failed calls\n")
+    print("p50 / p99 latency of the successful calls in ms, and the share of failed calls\n")
     print("| Scenario |", " | ".join(CONTENDERS), "|\n|---|" + "--:|" * len(CONTENDERS))
     for name in arguments.scenarios:
         runs = [asyncio.run(compare(SCENARIOS[name], seed)) for seed in range(arguments.seeds)]
         medians = [map(statistics.median, zip(*results)) for results in zip(*runs)]
-        cells = [f"{p99:,.0f}" + (f" ({failed:.1f}%)" if failed else "") for p99, failed in medians]
+        cells = [f"{p50:,.0f} / {p99:,.0f}" + (f" ({failed:.1f}%)" if failed else "") for p50, p99, failed in medians]
         print(f"| {SCENARIOS[name].description} |", " | ".join(cells), "|", flush=True)
 
 

@@ -1,8 +1,11 @@
 // Troupe's side of the comparison with HAProxy and nginx: a replica, or with --calls, the callers.
 // bench_proxies.py starts it.
+#include <atomic>
+#include <cmath>
 #include <fstream>
 #include <iostream>
 #include <load/generator.hpp>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
@@ -21,8 +24,10 @@ using micros_list = std::vector<std::int32_t>;
 struct settings {
   std::string style = "blocking";
   std::uint32_t index = 0, slots = 1;
+  std::uint32_t cold_factor = 1, cold_calls = 0;
+  std::shared_ptr<std::atomic<std::uint32_t>> served = std::make_shared<std::atomic<std::uint32_t>>();
   std::string calls;
-  std::uint32_t replicas = 1, callers = 1, timeout_millis = 1000;
+  std::uint32_t replicas = 1, initial_replicas = 1, callers = 1, timeout_millis = 1000;
 };
 
 void occupy_thread(std::int32_t micros) { std::this_thread::sleep_for(std::chrono::microseconds(micros)); }
@@ -38,6 +43,10 @@ class worker_service final : public proxies::WorkerService {
  private:
   task<> work(context& ctx, std::int32_t micros) {
     if (micros < 0) co_return ctx.fail(code::unavailable, "this replica is broken");
+    if (const std::uint32_t served = (*config_.served)++; served < config_.cold_calls) {
+      const double coldness = std::pow(1 - 1. * served / config_.cold_calls, 4);
+      micros = static_cast<std::int32_t>(micros * std::lerp(1., config_.cold_factor, coldness));
+    }
     if (config_.style == "blocking") {
       occupy_thread(micros);
     } else if (config_.style == "semaphore") {
@@ -78,7 +87,7 @@ void make_calls(const settings& config, const std::string& address, balancing::p
   std::vector<node> callers;
   while (callers.size() < config.callers) callers.push_back(connect(address, options));
   for (const auto& caller : callers)
-    while (caller.members().size() < config.replicas) std::this_thread::sleep_for(50ms);
+    while (caller.members().size() < config.initial_replicas) std::this_thread::sleep_for(50ms);
 
   const auto start = steady_now() + 1s;
   const auto due = [&](std::uint64_t number) {
@@ -106,9 +115,13 @@ void make_calls(const settings& config, const std::string& address, balancing::p
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc == 8 && std::string(argv[1]) == "--calls") {
+  if (argc == 9 && std::string(argv[1]) == "--calls") {
     const auto number = [&](int position) { return static_cast<std::uint32_t>(std::stoul(argv[position])); };
-    make_calls({.calls = argv[2], .replicas = number(3), .callers = number(4), .timeout_millis = number(5)},
+    make_calls({.calls = argv[2],
+                .replicas = number(3),
+                .initial_replicas = number(8),
+                .callers = number(4),
+                .timeout_millis = number(5)},
                argv[6], balancing::parse_policy_kind(argv[7]).value());
     return 0;
   }
@@ -116,7 +129,9 @@ int main(int argc, char** argv) {
   program_options program("A replica for the comparison with HAProxy and nginx.");
   program.add("style", config.style, "How handlers wait: blocking, semaphore, on_pool or external.")
       .add("index", config.index, "The replica's index.")
-      .add("slots", config.slots, "The number of calls that the replica can work on at once.");
+      .add("slots", config.slots, "The number of calls that the replica can work on at once.")
+      .add("cold_factor", config.cold_factor, "How many times slower the replica is at first.")
+      .add("cold_calls", config.cold_calls, "The number of calls that it needs to reach its full speed.");
   return run(argc, argv, program, {.log = {.level = "error"}}, [&](node& host) {
     service_config hosting;
     if (config.style == "blocking") hosting = {.runs_on = placement::thread, .instances = config.slots};
