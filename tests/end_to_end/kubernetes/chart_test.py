@@ -125,7 +125,7 @@ class Chart(unittest.TestCase):
 
     def test_policies_keep_their_names_and_types(self):
         policies = {"a.B": {"canary": {"v2.1": 0.07}, "method": {"get": {"retry_on": ["ABORTED"]}}, "rate_limit": 10**6,
-                            "timeout": "24h", "weights": {"load": 13.2}}}
+                            "timeout": "24h", "weights": {"load": 12.7}}}
         text = render(json.dumps({"trafficPolicies": policies}))["ConfigMap/demo-policies"]["data"]["policies.toml"]
         self.assertEqual(repr(tomllib.loads(text)), repr({"service": policies}))
 
