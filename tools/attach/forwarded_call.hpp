@@ -7,8 +7,8 @@
 #include <troupe/context.hpp>
 #include <troupe/streams.hpp>
 
-#include "actors/rate_limited_logger.hpp"
 #include "grpc_call.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "service_schema.hpp"
 
 namespace troupe::attach {

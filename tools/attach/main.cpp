@@ -13,9 +13,9 @@
 
 #include <troupe/node.hpp>
 
-#include "actors/blocking.hpp"
 #include "local_cluster/free_ports.hpp"
 #include "node/node_impl.hpp"
+#include "runtime/blocking.hpp"
 #include "sidecar.hpp"
 
 namespace troupe::attach {

@@ -7,13 +7,13 @@
 #include <troupe/admin.troupe.hpp>
 #include <troupe/combinators.hpp>
 
-#include "actors/clock.hpp"
 #include "base/escape.hpp"
 #include "base/glob.hpp"
 #include "gateway/protobuf/wire_fields.hpp"
 #include "http/port/port_state.hpp"
 #include "node/admin/managed_node.hpp"
 #include "reflection_client.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::attach {
 

@@ -3,7 +3,7 @@
 #include <csignal>
 #include <utility>
 
-#include "actors/blocking.hpp"
+#include "runtime/blocking.hpp"
 
 namespace troupe::attach {
 

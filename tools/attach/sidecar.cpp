@@ -3,10 +3,10 @@
 #include <cstdio>
 #include <utility>
 
-#include "actors/blocking.hpp"
 #include "http/port/loop_control.hpp"
 #include "node/admin/http_extensions.hpp"
 #include "node/admin/managed_node.hpp"
+#include "runtime/blocking.hpp"
 
 namespace troupe::attach {
 

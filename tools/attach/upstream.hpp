@@ -11,12 +11,12 @@
 
 #include <troupe/task.hpp>
 
-#include "actors/budget.hpp"
-#include "actors/node_context.hpp"
 #include "core/orca.hpp"
 #include "core/server_status.hpp"
 #include "loop_signal.hpp"
 #include "options.hpp"
+#include "runtime/budget.hpp"
+#include "runtime/node_context.hpp"
 #include "server_connection.hpp"
 
 namespace troupe::attach {

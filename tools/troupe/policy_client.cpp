@@ -5,12 +5,12 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "eventually.hpp"
 #include "fan_out.hpp"
 #include "node/admin/policy_manager.hpp"
 #include "output.hpp"
 #include "policy_checks.hpp"
+#include "runtime/clock.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::command {

@@ -8,8 +8,8 @@
 #include <troupe/application_error.hpp>
 #include <troupe/caf.hpp>
 
-#include "actors/caf/actor_system.hpp"
 #include "router/outgoing_call.hpp"
+#include "runtime/caf/actor_system.hpp"
 
 namespace troupe {
 

@@ -18,7 +18,6 @@
 #include <troupe/task.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/clock.hpp"
 #include "dashboard/core/cluster_history.hpp"
 #include "dashboard/core/problem.hpp"
 #include "dashboard/core/views.hpp"
@@ -31,6 +30,7 @@
 #include "node/admin/managed_node.hpp"
 #include "node/admin/status_reader.hpp"
 #include "router/outgoing_call.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::dashboard {
 

@@ -7,12 +7,12 @@
 #include <troupe/combinators.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/clock.hpp"
 #include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
 #include "base/strings.hpp"
 #include "http/port/executor.hpp"
 #include "monitoring/health_endpoints.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 

@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "actors/actor_runtime.hpp"
-#include "actors/clock.hpp"
 #include "gateway/http/routes.hpp"
 #include "http/port/acceptor.hpp"
 #include "http/port/loop_control.hpp"
 #include "node/admin/http_extensions.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 

@@ -5,9 +5,9 @@
 
 #include <troupe/combinators.hpp>
 
-#include "actors/clock.hpp"
 #include "base/escape.hpp"
 #include "base/utf8.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::monitoring {
 

@@ -6,10 +6,10 @@
 #include <troupe/combinators.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/clock.hpp"
 #include "base/admin_services.hpp"
 #include "membership/gossip_actor.hpp"
 #include "monitoring/metrics.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::monitoring {
 

@@ -8,13 +8,13 @@
 #include <troupe/endpoint.hpp>
 #include <troupe/trace_context.hpp>
 
-#include "actors/batch_signal.hpp"
-#include "actors/clock.hpp"
-#include "actors/gather.hpp"
 #include "api/tracer.hpp"
 #include "base/admin_services.hpp"
 #include "base/key_value_list.hpp"
 #include "router/calls/attempt_format.hpp"
+#include "runtime/batch_signal.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/gather.hpp"
 
 namespace troupe {
 

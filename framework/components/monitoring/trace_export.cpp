@@ -6,10 +6,10 @@
 
 #include <troupe/detail/api/exception_message.hpp>
 
-#include "actors/clock.hpp"
 #include "base/escape.hpp"
 #include "base/os/thread.hpp"
 #include "base/url.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::telemetry {
 

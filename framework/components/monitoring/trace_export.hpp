@@ -13,10 +13,10 @@
 #include <string>
 #include <thread>
 
-#include "actors/batch_signal.hpp"
 #include "base/key_value_list.hpp"
 #include "http/client.hpp"
 #include "monitoring/otlp.hpp"
+#include "runtime/batch_signal.hpp"
 
 namespace troupe::telemetry {
 

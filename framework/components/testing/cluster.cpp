@@ -7,14 +7,14 @@
 
 #include <troupe/testing/cluster.hpp>
 
-#include "actors/blocking.hpp"
-#include "actors/clock.hpp"
-#include "actors/gather.hpp"
 #include "base/strings.hpp"
 #include "net/network_fault_injector.hpp"
 #include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
+#include "runtime/blocking.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/gather.hpp"
 #include "testing/kept_readers.hpp"
 #include "testing/test_log.hpp"
 

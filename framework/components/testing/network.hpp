@@ -14,7 +14,7 @@
 #include <span>
 #include <string>
 
-#include "actors/actor_runtime.hpp"
+#include "runtime/actor_runtime.hpp"
 #include "testing/sim_scheduler.hpp"
 
 namespace troupe::testing {

@@ -5,7 +5,7 @@
 
 #include <kj/common.h>
 
-#include "actors/run_queue.hpp"
+#include "runtime/run_queue.hpp"
 #include "testing/test_log.hpp"
 
 namespace troupe::testing {

@@ -9,8 +9,8 @@
 #include <memory>
 #include <string>
 
-#include "actors/actor_runtime.hpp"
-#include "actors/inbox.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/inbox.hpp"
 #include "testing/network.hpp"
 #include "testing/sim_scheduler.hpp"
 

@@ -14,9 +14,9 @@
 
 #include <troupe/time.hpp>
 
-#include "actors/clock.hpp"
 #include "base/glob.hpp"
 #include "base/rpc/log_context.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::testing {
 

@@ -2,7 +2,7 @@
 #include <troupe/detail/api/await_state.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/run_queue.hpp"
+#include "runtime/run_queue.hpp"
 
 namespace troupe::detail {
 

@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "actors/run_queue.hpp"
 #include "router/channel.hpp"
+#include "runtime/run_queue.hpp"
 
 namespace troupe::detail {
 

@@ -9,7 +9,7 @@
 
 #include <troupe/detail/api/await_state.hpp>
 
-#include "actors/run_queue.hpp"
+#include "runtime/run_queue.hpp"
 
 namespace troupe {
 

@@ -8,8 +8,8 @@
 #include <troupe/detail/api/await_state.hpp>
 #include <troupe/detail/pool_allocator.hpp>
 
-#include "actors/adaptive_mutex.hpp"
 #include "router/channel.hpp"
+#include "runtime/adaptive_mutex.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe {

@@ -6,10 +6,10 @@
 
 #include <troupe/offload.hpp>
 
-#include "actors/clock.hpp"
 #include "api/interceptor_chain.hpp"
 #include "base/admin_services.hpp"
 #include "router/incoming_stream.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

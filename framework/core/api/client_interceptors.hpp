@@ -15,9 +15,9 @@
 
 #include <troupe/interceptor.hpp>
 
-#include "actors/rate_limited_logger.hpp"
 #include "api/background_tasks.hpp"
 #include "router/channel_impl.hpp"
+#include "runtime/rate_limited_logger.hpp"
 
 namespace troupe {
 

@@ -1,4 +1,4 @@
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 #include <troupe/clock.hpp>
 

@@ -15,10 +15,10 @@
 #include <troupe/context.hpp>
 #include <troupe/metrics.hpp>
 
-#include "actors/run_queue.hpp"
-#include "actors/semaphore.hpp"
 #include "api/queued_waits.hpp"
 #include "api/time_limit.hpp"
+#include "runtime/run_queue.hpp"
+#include "runtime/semaphore.hpp"
 
 namespace troupe::detail {
 

@@ -8,7 +8,6 @@
 #include <troupe/context.hpp>
 #include <troupe/ids.hpp>
 
-#include "actors/clock.hpp"
 #include "api/activation_interface.hpp"
 #include "api/background_tasks.hpp"
 #include "api/cancellation_scope.hpp"
@@ -18,6 +17,7 @@
 #include "api/tracer.hpp"
 #include "base/rpc/log_context.hpp"
 #include "router/channel.hpp"
+#include "runtime/clock.hpp"
 #include "server/incoming_request.hpp"
 #include "server/result_stream.hpp"
 

@@ -8,7 +8,7 @@
 
 #include <troupe/detail/api/exception_message.hpp>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 #include "server/incoming_request.hpp"
 #include "wire/kj_errors.hpp"
 

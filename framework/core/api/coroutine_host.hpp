@@ -13,11 +13,11 @@
 #include <troupe/interceptor.hpp>
 #include <troupe/service.hpp>
 
-#include "actors/rate_limited_logger.hpp"
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
 #include "api/service_hooks.hpp"
 #include "api/tracer.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "server/request_handler.hpp"
 
 namespace troupe {

@@ -11,8 +11,8 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/clock.hpp"
 #include "api/queued_waits.hpp"
+#include "runtime/clock.hpp"
 #include "wire/kj_errors.hpp"
 
 namespace troupe {

@@ -4,7 +4,7 @@
 
 #include <troupe/synchronization.hpp>
 
-#include "actors/run_queue.hpp"
+#include "runtime/run_queue.hpp"
 
 namespace troupe::detail {
 

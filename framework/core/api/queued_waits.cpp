@@ -14,10 +14,10 @@
 #include <troupe/offload.hpp>
 #include <troupe/synchronization.hpp>
 
-#include "actors/clock.hpp"
-#include "actors/run_queue.hpp"
-#include "actors/semaphore.hpp"
 #include "api/running_call.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/run_queue.hpp"
+#include "runtime/semaphore.hpp"
 #include "server/incoming_request.hpp"
 #include "server/service_shared_state.hpp"
 

@@ -9,7 +9,7 @@
 
 #include <troupe/ids.hpp>
 
-#include "actors/output_gate.hpp"
+#include "runtime/output_gate.hpp"
 
 namespace troupe {
 

@@ -12,9 +12,9 @@
 #include <troupe/interceptor.hpp>
 #include <troupe/service.hpp>
 
-#include "actors/clock.hpp"
 #include "api/coroutine_host.hpp"
 #include "api/interceptor_chain.hpp"
+#include "runtime/clock.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe {

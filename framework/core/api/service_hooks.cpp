@@ -6,9 +6,9 @@
 
 #include <troupe/detail/api/exception_message.hpp>
 
-#include "actors/clock.hpp"
 #include "api/time_limit.hpp"
 #include "base/escape.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

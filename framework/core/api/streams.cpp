@@ -8,13 +8,13 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/detail/api/streams.hpp>
 
-#include "actors/blocking.hpp"
 #include "api/blocking_rule.hpp"
 #include "api/decoding.hpp"
 #include "api/running_call.hpp"
 #include "router/client_stream_writer.hpp"
 #include "router/incoming_stream.hpp"
 #include "router/outgoing_call.hpp"
+#include "runtime/blocking.hpp"
 #include "server/param_stream.hpp"
 #include "server/result_stream.hpp"
 #include "wire/call.hpp"

@@ -9,7 +9,7 @@
 #include <troupe/combinators.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

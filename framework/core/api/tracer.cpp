@@ -8,7 +8,7 @@
 #include <troupe/ids.hpp>
 #include <troupe/trace_span.hpp>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

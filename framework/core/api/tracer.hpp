@@ -17,9 +17,9 @@
 #include <troupe/trace_context.hpp>
 #include <troupe/trace_span.hpp>
 
-#include "actors/batch_signal.hpp"
 #include "base/ring_buffer.hpp"
 #include "base/rpc/span_attributes.hpp"
+#include "runtime/batch_signal.hpp"
 
 namespace troupe {
 

@@ -6,8 +6,8 @@
 
 #include <troupe/ids.hpp>
 
-#include "actors/clock.hpp"
 #include "membership/codec/gossip_codec.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::membership {
 

@@ -18,8 +18,6 @@
 
 #include <troupe/random.hpp>
 
-#include "actors/node_context.hpp"
-#include "actors/pinned_actor.hpp"
 #include "base/deadline_set.hpp"
 #include "base/ring_buffer.hpp"
 #include "membership/gossip_options.hpp"
@@ -32,6 +30,8 @@
 #include "membership/swim/swim.hpp"
 #include "net/datagram_socket.hpp"
 #include "net/timer.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
 
 namespace troupe::membership {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "net/security/keyring_file.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::membership {
 

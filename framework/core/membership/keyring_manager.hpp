@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "actors/node_context.hpp"
-#include "actors/pinned_actor.hpp"
 #include "base/os/background_writer.hpp"
 #include "membership/encryption/gossip_encryption.hpp"
 #include "membership/gossip_options.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
 
 namespace troupe::membership {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "membership/codec/gossip_codec.hpp"
 #include "membership/swim/member_feed.hpp"
 #include "membership/swim/seeds.hpp"
+#include "runtime/clock.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/hello.hpp"
 

@@ -23,10 +23,10 @@
 
 #include <troupe/time.hpp>
 
-#include "actors/node_context.hpp"
 #include "membership/encryption/gossip_encryption.hpp"
 #include "membership/swim/swim.hpp"
 #include "net/connection.hpp"
+#include "runtime/node_context.hpp"
 #include "wire/frame.hpp"
 #include "wire/message.hpp"
 

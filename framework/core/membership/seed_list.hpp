@@ -16,8 +16,8 @@
 #include <troupe/endpoint.hpp>
 #include <troupe/result.hpp>
 
-#include "actors/pinned_actor.hpp"
 #include "membership/swim/seeds.hpp"
+#include "runtime/pinned_actor.hpp"
 
 namespace troupe::membership {
 

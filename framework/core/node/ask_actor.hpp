@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "actors/blocking.hpp"
+#include "runtime/blocking.hpp"
 
 namespace troupe {
 

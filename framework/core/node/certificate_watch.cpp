@@ -3,9 +3,9 @@
 #include <array>
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "node/admin/policy_manager.hpp"
 #include "node/keyring_loader.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

@@ -8,10 +8,10 @@
 
 #include <troupe/endpoint.hpp>
 
-#include "actors/clock.hpp"
 #include "base/option_list.hpp"
 #include "net/security/keyring_file.hpp"
 #include "net/security/private_file.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

@@ -7,10 +7,10 @@
 
 #include <troupe/timer.hpp>
 
-#include "actors/clock.hpp"
 #include "base/admin_services.hpp"
 #include "node/ask_actor.hpp"
 #include "node/config/options.hpp"
+#include "runtime/clock.hpp"
 #include "wire/schema_nodes.hpp"
 #include "wire/schemas/misreads.hpp"
 

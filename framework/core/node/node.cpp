@@ -4,11 +4,11 @@
 
 #include <troupe/node.hpp>
 
-#include "actors/clock.hpp"
 #include "base/os/thread.hpp"
 #include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

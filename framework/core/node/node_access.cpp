@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "node/ask_actor.hpp"
 #include "node/config/traffic_policy_file.hpp"
 #include "node/node_impl.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

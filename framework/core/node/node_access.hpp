@@ -10,9 +10,9 @@
 
 #include <troupe/node.hpp>
 
-#include "actors/actor_runtime.hpp"
 #include "membership/swim/member.hpp"
 #include "router/calls/recent_calls.hpp"
+#include "runtime/actor_runtime.hpp"
 #include "traffic_policy/policy_store.hpp"
 
 namespace troupe {

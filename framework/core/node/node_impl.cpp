@@ -12,7 +12,6 @@
 
 #include <unistd.h>
 
-#include "actors/clock.hpp"
 #include "api/client_interceptors.hpp"
 #include "api/coroutine_host.hpp"
 #include "base/admin_services.hpp"
@@ -29,6 +28,7 @@
 #include "node/config/options.hpp"
 #include "node/keyring_loader.hpp"
 #include "node/logging/stderr_sink.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

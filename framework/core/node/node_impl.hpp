@@ -14,8 +14,6 @@
 
 #include <troupe/node.hpp>
 
-#include "actors/actor_runtime.hpp"
-#include "actors/node_context.hpp"
 #include "membership/gossip_actor.hpp"
 #include "node/admin/http_extensions.hpp"
 #include "node/admin/managed_node.hpp"
@@ -26,6 +24,8 @@
 #include "node/task_runner.hpp"
 #include "node/tls_contexts.hpp"
 #include "router/router_group.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/node_context.hpp"
 #include "server/server_group.hpp"
 
 namespace troupe {

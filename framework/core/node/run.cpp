@@ -25,7 +25,6 @@
 
 #include <troupe/node.hpp>
 
-#include "actors/blocking.hpp"
 #include "api/running_call.hpp"
 #include "base/os/fatal.hpp"
 #include "base/os/resource_limits.hpp"
@@ -36,6 +35,7 @@
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
 #include "node/systemd_notifier.hpp"
+#include "runtime/blocking.hpp"
 
 namespace troupe {
 

@@ -5,11 +5,11 @@
 #include <memory>
 #include <string>
 
-#include "actors/pinned_actor.hpp"
-#include "actors/rate_limited_logger.hpp"
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
 #include "api/tracer.hpp"
+#include "runtime/pinned_actor.hpp"
+#include "runtime/rate_limited_logger.hpp"
 
 namespace troupe {
 

@@ -5,8 +5,8 @@
 #include <functional>
 #include <optional>
 
-#include "actors/actor_runtime.hpp"
 #include "net/tls.hpp"
+#include "runtime/actor_runtime.hpp"
 
 namespace troupe {
 

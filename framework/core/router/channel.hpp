@@ -12,8 +12,8 @@
 #include <troupe/ids.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/run_queue.hpp"
 #include "router/policy_directory.hpp"
+#include "runtime/run_queue.hpp"
 #include "wire/message_builder.hpp"
 
 namespace troupe::router {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/actor_runtime.hpp"
-#include "actors/clock.hpp"
-#include "actors/output_gate.hpp"
 #include "router/calls/router_core.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/output_gate.hpp"
 
 namespace troupe::router {
 

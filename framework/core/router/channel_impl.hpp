@@ -13,11 +13,11 @@
 #include <variant>
 #include <vector>
 
-#include "actors/inbox.hpp"
 #include "base/os/fork_detector.hpp"
 #include "net/event_loop.hpp"
 #include "router/channel.hpp"
 #include "router/outgoing_call.hpp"
+#include "runtime/inbox.hpp"
 #include "wire/frame.hpp"
 
 namespace troupe::router {

@@ -9,9 +9,9 @@
 #include <troupe/call_error.hpp>
 #include <troupe/ids.hpp>
 
-#include "actors/adaptive_mutex.hpp"
-#include "actors/output_gate.hpp"
 #include "router/channel.hpp"
+#include "runtime/adaptive_mutex.hpp"
+#include "runtime/output_gate.hpp"
 #include "wire/stream.hpp"
 
 namespace troupe::router {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 #include "wire/chunks.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/hello.hpp"

@@ -22,12 +22,12 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/connection_stats.hpp"
-#include "actors/node_context.hpp"
 #include "net/connection.hpp"
 #include "net/keepalive.hpp"
 #include "router/calls/connection_renewal.hpp"
 #include "router/calls/node_table.hpp"
+#include "runtime/connection_stats.hpp"
+#include "runtime/node_context.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/features.hpp"
 #include "wire/hello.hpp"

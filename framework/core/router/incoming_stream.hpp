@@ -18,12 +18,12 @@
 #include <troupe/ids.hpp>
 #include <troupe/result.hpp>
 
-#include "actors/adaptive_mutex.hpp"
-#include "actors/budget.hpp"
-#include "actors/item_queue.hpp"
 #include "router/channel.hpp"
 #include "router/client_stream_writer.hpp"
 #include "router/received_metadata.hpp"
+#include "runtime/adaptive_mutex.hpp"
+#include "runtime/budget.hpp"
+#include "runtime/item_queue.hpp"
 #include "wire/message.hpp"
 #include "wire/streaming/flow_control.hpp"
 

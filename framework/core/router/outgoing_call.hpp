@@ -21,10 +21,10 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/budget.hpp"
-#include "actors/run_queue.hpp"
 #include "router/calls/call.hpp"
 #include "router/received_metadata.hpp"
+#include "runtime/budget.hpp"
+#include "runtime/run_queue.hpp"
 #include "wire/call.hpp"
 
 namespace troupe {

@@ -11,10 +11,10 @@
 #include <troupe/balancing/policy.hpp>
 #include <troupe/ids.hpp>
 
-#include "actors/clock.hpp"
-#include "actors/rate_limited_logger.hpp"
 #include "router/calls/attempt_format.hpp"
 #include "router/incoming_stream.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "wire/call.hpp"
 #include "wire/chunks.hpp"
 #include "wire/control_frames.hpp"

@@ -15,11 +15,6 @@
 #include <troupe/balancing/explanation.hpp>
 #include <troupe/ids.hpp>
 
-#include "actors/clock.hpp"
-#include "actors/connection_stats.hpp"
-#include "actors/node_context.hpp"
-#include "actors/pinned_actor.hpp"
-#include "actors/rate_limited_logger.hpp"
 #include "net/timer.hpp"
 #include "router/calls/router_core.hpp"
 #include "router/channel_impl.hpp"
@@ -27,6 +22,11 @@
 #include "router/open_actor_calls.hpp"
 #include "router/open_streams.hpp"
 #include "router/outgoing_call.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/connection_stats.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "wire/message.hpp"
 
 namespace troupe::router {

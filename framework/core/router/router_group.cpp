@@ -5,8 +5,8 @@
 #include <map>
 #include <utility>
 
-#include "actors/gather.hpp"
 #include "router/shared_budgets.hpp"
+#include "runtime/gather.hpp"
 
 namespace troupe::router {
 

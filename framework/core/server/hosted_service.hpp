@@ -21,13 +21,13 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/dedicated_thread.hpp"
-#include "actors/pinned_actor.hpp"
-#include "actors/run_queue.hpp"
 #include "admission/restart_backoff.hpp"
 #include "admission/service_admission.hpp"
 #include "admission/stuck_detector.hpp"
 #include "base/method_metrics.hpp"
+#include "runtime/dedicated_thread.hpp"
+#include "runtime/pinned_actor.hpp"
+#include "runtime/run_queue.hpp"
 #include "server/authorization/authorizer.hpp"
 #include "server/caller_metrics.hpp"
 #include "server/hosted_method.hpp"

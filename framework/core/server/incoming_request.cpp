@@ -2,7 +2,7 @@
 
 #include <exception>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 #include "server/outbox.hpp"
 #include "server/result_stream.hpp"
 #include "server/service_queue.hpp"

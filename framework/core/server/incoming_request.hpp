@@ -15,8 +15,8 @@
 
 #include <troupe/detail/pool_allocator.hpp>
 
-#include "actors/run_queue.hpp"
 #include "admission/admission_controller.hpp"
+#include "runtime/run_queue.hpp"
 #include "server/execution.hpp"
 #include "server/request_head.hpp"
 #include "server/response.hpp"

@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "net/unix_socket.hpp"
+#include "runtime/clock.hpp"
 #include "wire/call.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/hello.hpp"

@@ -24,12 +24,12 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/connection_stats.hpp"
-#include "actors/inbox.hpp"
-#include "actors/node_context.hpp"
-#include "actors/rate_limited_logger.hpp"
 #include "net/connection.hpp"
 #include "net/listener.hpp"
+#include "runtime/connection_stats.hpp"
+#include "runtime/inbox.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "server/arrival_times.hpp"
 #include "server/client_session.hpp"
 #include "server/connection_registry.hpp"

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "actors/inbox.hpp"
 #include "net/event_loop.hpp"
+#include "runtime/inbox.hpp"
 #include "server/incoming_request.hpp"
 #include "server/result_stream.hpp"
 

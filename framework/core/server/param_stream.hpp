@@ -8,8 +8,8 @@
 
 #include <troupe/result.hpp>
 
-#include "actors/budget.hpp"
-#include "actors/item_queue.hpp"
+#include "runtime/budget.hpp"
+#include "runtime/item_queue.hpp"
 #include "wire/layout_converter.hpp"
 #include "wire/message.hpp"
 #include "wire/streaming/flow_control.hpp"

@@ -29,8 +29,8 @@
 #include <string>
 #include <string_view>
 
-#include "actors/budget.hpp"
 #include "admission/admission_decision.hpp"
+#include "runtime/budget.hpp"
 
 namespace troupe::server {
 

@@ -6,8 +6,8 @@
 #include <troupe/ids.hpp>
 #include <troupe/principal.hpp>
 
-#include "actors/clock.hpp"
 #include "base/admin_services.hpp"
+#include "runtime/clock.hpp"
 #include "wire/layout.hpp"
 
 namespace troupe::server {

@@ -21,9 +21,9 @@
 
 #include <troupe/time.hpp>
 
-#include "actors/node_context.hpp"
-#include "actors/rate_limited_logger.hpp"
 #include "admission/admission_controller.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "server/backpressure_queue.hpp"
 #include "server/client_session.hpp"
 #include "server/hosted_service.hpp"

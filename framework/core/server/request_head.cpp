@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "base/rpc/call_chain.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::server {
 

@@ -13,11 +13,11 @@
 #include <troupe/time.hpp>
 #include <troupe/trace_context.hpp>
 
-#include "actors/batch_signal.hpp"
 #include "base/escape.hpp"
 #include "base/ring_buffer.hpp"
 #include "base/rpc/load_report.hpp"
 #include "base/rpc/span_attributes.hpp"
+#include "runtime/batch_signal.hpp"
 #include "server/incoming_request.hpp"
 #include "wire/call.hpp"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/node_context.hpp"
+#include "runtime/node_context.hpp"
 #include "server/client_session.hpp"
 #include "server/hosted_service.hpp"
 #include "server/request_log.hpp"

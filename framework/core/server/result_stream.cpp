@@ -3,8 +3,8 @@
 #include <list>
 #include <utility>
 
-#include "actors/clock.hpp"
-#include "actors/output_gate.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/output_gate.hpp"
 #include "server/incoming_request.hpp"
 #include "server/peer_budget.hpp"
 #include "wire/frame.hpp"

@@ -17,8 +17,8 @@
 #include <troupe/metadata.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/budget.hpp"
-#include "actors/run_queue.hpp"
+#include "runtime/budget.hpp"
+#include "runtime/run_queue.hpp"
 #include "server/param_stream.hpp"
 #include "wire/stream.hpp"
 #include "wire/streaming/flow_control.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::server {
 

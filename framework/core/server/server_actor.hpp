@@ -18,12 +18,12 @@
 
 #include <troupe/time.hpp>
 
-#include "actors/connection_stats.hpp"
-#include "actors/inbox.hpp"
-#include "actors/node_context.hpp"
-#include "actors/pinned_actor.hpp"
 #include "base/deadline_set.hpp"
 #include "net/timer.hpp"
+#include "runtime/connection_stats.hpp"
+#include "runtime/inbox.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
 #include "server/hosted_service.hpp"
 #include "server/ingress.hpp"
 #include "server/options.hpp"

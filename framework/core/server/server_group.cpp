@@ -4,7 +4,7 @@
 #include <numeric>
 #include <utility>
 
-#include "actors/gather.hpp"
+#include "runtime/gather.hpp"
 
 namespace troupe::server {
 

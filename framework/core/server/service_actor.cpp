@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "base/os/fatal.hpp"
 #include "net/event_loop.hpp"
+#include "runtime/clock.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe::server {

@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "actors/pinned_actor.hpp"
-#include "actors/run_queue.hpp"
 #include "base/os/fork_detector.hpp"
+#include "runtime/pinned_actor.hpp"
+#include "runtime/run_queue.hpp"
 #include "server/incoming_request.hpp"
 #include "server/request_handler.hpp"
 #include "server/service_queue.hpp"

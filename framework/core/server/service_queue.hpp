@@ -16,10 +16,10 @@
 
 #include <troupe/member.hpp>
 
-#include "actors/adaptive_mutex.hpp"
 #include "admission/id_table.hpp"
 #include "admission/options.hpp"
 #include "admission/request_queue.hpp"
+#include "runtime/adaptive_mutex.hpp"
 #include "server/incoming_request.hpp"
 #include "server/service_shared_state.hpp"
 

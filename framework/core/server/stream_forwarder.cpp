@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "actors/clock.hpp"
 #include "base/format_bytes.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::server {
 

@@ -4,8 +4,8 @@
 #include <span>
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "base/os/thread.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::server {
 

@@ -17,9 +17,9 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/node_context.hpp"
-#include "actors/pinned_actor.hpp"
 #include "admission/service_admission.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
 #include "server/hosted_service.hpp"
 #include "server/service_actor.hpp"
 

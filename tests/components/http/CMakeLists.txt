@@ -1,4 +1,4 @@
-# The tests link troupe_actors because it provides the event loop that the server runs on.
+# The tests link troupe_runtime because it provides the event loop that the server runs on.
 troupe_add_test(http
   SOURCES
     client_codec_test.cpp
@@ -9,4 +9,4 @@ troupe_add_test(http
     http2_session_test.cpp
     server_test.cpp
     uri_test.cpp
-  LINKS troupe_http troupe_actors nghttp2::nghttp2 OpenSSL::SSL)
+  LINKS troupe_http troupe_runtime nghttp2::nghttp2 OpenSSL::SSL)

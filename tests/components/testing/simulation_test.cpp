@@ -6,8 +6,8 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/clock.hpp"
 #include "components/testing/shop_fixture.hpp"
+#include "runtime/clock.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

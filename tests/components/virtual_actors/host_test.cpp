@@ -13,11 +13,11 @@
 #include <troupe/troupe.hpp>
 #include <troupe/virtual_actors.hpp>
 
-#include "actors/run_queue.hpp"
 #include "cell.hpp"
-#include "core/actors/eventually.hpp"
+#include "core/runtime/eventually.hpp"
 #include "node/ask_actor.hpp"
 #include "router/calls/shard_placement.hpp"
+#include "runtime/run_queue.hpp"
 #include "support/scratch_directory.hpp"
 
 namespace {

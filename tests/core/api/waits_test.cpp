@@ -13,7 +13,7 @@
 #include <troupe/testing/simulation.hpp>
 #include <troupe/troupe.hpp>
 
-#include "actors/run_queue.hpp"
+#include "runtime/run_queue.hpp"
 #include "waits.troupe.hpp"
 
 namespace waits {

@@ -14,9 +14,9 @@
 #include <doctest/doctest.h>
 #include <spdlog/logger.h>
 
-#include "actors/clock.hpp"
-#include "core/actors/eventually.hpp"
+#include "core/runtime/eventually.hpp"
 #include "net/socket.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -11,9 +11,9 @@
 #include <spdlog/sinks/null_sink.h>
 #include <unistd.h>
 
-#include "actors/actor_runtime.hpp"
 #include "core/net/security/keys_fixture.hpp"
 #include "net/security/keyring_file.hpp"
+#include "runtime/actor_runtime.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

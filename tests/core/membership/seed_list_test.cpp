@@ -9,7 +9,7 @@
 
 #include <doctest/doctest.h>
 
-#include "core/actors/eventually.hpp"
+#include "core/runtime/eventually.hpp"
 
 using namespace troupe;
 using membership::seed_list;

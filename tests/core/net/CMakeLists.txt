@@ -1,4 +1,4 @@
-# The tests link troupe_actors because it provides the event loop that they run on.
+# The tests link troupe_runtime because it provides the event loop that they run on.
 troupe_add_test(net
   SOURCES
     transport_socket_test.cpp
@@ -11,6 +11,6 @@ troupe_add_test(net
     socket_test.cpp
     timer_test.cpp
     tls_test.cpp
-  LINKS troupe_actors troupe_net OpenSSL::Crypto
+  LINKS troupe_runtime troupe_net OpenSSL::Crypto
   SECONDS 120
   SUITES slow)

@@ -15,11 +15,11 @@
 #include <doctest/doctest.h>
 #include <sys/socket.h>
 
-#include "actors/actor_runtime.hpp"
 #include "core/wire/forged_message.hpp"
 #include "net/connection.hpp"
 #include "net/connector.hpp"
 #include "net/socket.hpp"
+#include "runtime/actor_runtime.hpp"
 
 namespace troupe::net {
 

@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "actors/clock.hpp"
 #include "core/net/loop_fixture.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::net {
 

@@ -16,9 +16,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "actors/clock.hpp"
 #include "core/net/loop_fixture.hpp"
 #include "net/tcp_transport_socket.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::net {
 

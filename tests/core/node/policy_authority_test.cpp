@@ -1,13 +1,13 @@
 // Tests who can change a traffic policy in a cluster with certificates, and that policies survive a restart.
 #include <fstream>
 
-#include "actors/clock.hpp"
 #include "core/node/test_pki.hpp"
 #include "net/security/signature.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/admin/policy_manager.hpp"
 #include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
+#include "runtime/clock.hpp"
 
 namespace policy_authority_test {
 

@@ -11,7 +11,7 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 #include "wire/control_frames.hpp"
 
 namespace {

@@ -12,11 +12,11 @@
 #include <doctest/doctest.h>
 #include <sys/socket.h>
 
-#include "actors/clock.hpp"
-#include "core/actors/node_context_fixture.hpp"
 #include "core/net/loop_fixture.hpp"
+#include "core/runtime/node_context_fixture.hpp"
 #include "core/wire/chunk_helpers.hpp"
 #include "net/listener.hpp"
+#include "runtime/clock.hpp"
 #include "wire/call.hpp"
 #include "wire/chunks.hpp"
 #include "wire/control_frames.hpp"

@@ -13,10 +13,10 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/clock.hpp"
-#include "core/actors/node_context_fixture.hpp"
 #include "core/net/loop_fixture.hpp"
+#include "core/runtime/node_context_fixture.hpp"
 #include "core/server/request_fixture.hpp"
+#include "runtime/clock.hpp"
 #include "server/ingress.hpp"
 #include "wire/call.hpp"
 #include "wire/control_frames.hpp"

@@ -10,13 +10,13 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/actor_runtime.hpp"
-#include "actors/clock.hpp"
-#include "actors/node_context.hpp"
-#include "core/actors/node_context_fixture.hpp"
+#include "core/runtime/node_context_fixture.hpp"
 #include "core/server/request_fixture.hpp"
 #include "core/wire/aliasing.hpp"
 #include "core/wire/forged_message.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/node_context.hpp"
 
 namespace {
 

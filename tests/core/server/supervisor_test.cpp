@@ -14,9 +14,9 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/clock.hpp"
-#include "core/actors/node_context_fixture.hpp"
 #include "core/net/loop_fixture.hpp"
+#include "core/runtime/node_context_fixture.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

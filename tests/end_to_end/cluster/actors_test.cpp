@@ -6,7 +6,7 @@
 
 #include "cli_fixture.hpp"
 #include "components/virtual_actors/storage/postgres_fixture.hpp"
-#include "core/actors/eventually.hpp"
+#include "core/runtime/eventually.hpp"
 #include "support/skip.hpp"
 
 TEST_CASE("a virtual actor survives the loss of its node and a restart of the cluster") {

@@ -8,8 +8,8 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
+#include "runtime/blocking.hpp"
 #include "support/raw_http.hpp"
 
 namespace error_rate_test {

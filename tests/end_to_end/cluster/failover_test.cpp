@@ -10,9 +10,9 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "actors/clock.hpp"
 #include "end_to_end/cluster/running_example.hpp"
 #include "hello.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

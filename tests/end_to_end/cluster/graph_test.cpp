@@ -5,8 +5,8 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
+#include "runtime/blocking.hpp"
 #include "support/raw_http.hpp"
 
 TEST_CASE("graph finds the critical path from the entry service to a slow leaf service") {

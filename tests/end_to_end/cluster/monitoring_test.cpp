@@ -13,11 +13,11 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
-#include "core/actors/eventually.hpp"
+#include "core/runtime/eventually.hpp"
 #include "local_cluster/free_ports.hpp"
 #include "local_cluster/process.hpp"
+#include "runtime/blocking.hpp"
 #include "support/raw_http.hpp"
 #include "support/skip.hpp"
 

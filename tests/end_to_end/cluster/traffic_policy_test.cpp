@@ -2,7 +2,7 @@
 #include <string>
 
 #include "cli_fixture.hpp"
-#include "core/actors/eventually.hpp"
+#include "core/runtime/eventually.hpp"
 #include "traffic_policy/policy_store.hpp"
 
 TEST_CASE("policy applies a file, compares it, and rolls it back") {

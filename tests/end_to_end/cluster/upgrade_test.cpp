@@ -12,7 +12,7 @@
 #include <troupe/reflection/interface_view.hpp>
 
 #include "cli_fixture.hpp"
-#include "core/actors/eventually.hpp"
+#include "core/runtime/eventually.hpp"
 #include "running_example.hpp"
 #include "scripted_server.hpp"
 

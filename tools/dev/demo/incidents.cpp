@@ -8,7 +8,7 @@
 
 #include <signal.h>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::demo {
 

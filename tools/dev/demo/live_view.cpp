@@ -5,8 +5,8 @@
 #include <cmath>
 #include <cstdio>
 
-#include "actors/clock.hpp"
 #include "output.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::demo {
 

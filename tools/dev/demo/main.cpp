@@ -16,12 +16,12 @@
 #include <signal.h>
 
 #include "../../troupe/until_interrupted.hpp"
-#include "actors/clock.hpp"
 #include "fixture.hpp"
 #include "incidents.hpp"
 #include "live_view.hpp"
 #include "output.hpp"
 #include "report.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -1,7 +1,7 @@
 #include "tick_reader.hpp"
 
-#include "actors/clock.hpp"
 #include "feed.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::demo {
 

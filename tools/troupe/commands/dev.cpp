@@ -20,7 +20,7 @@
 #include "../output.hpp"
 #include "../parameters.hpp"
 #include "../subprocess.hpp"
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 #include "until_interrupted.hpp"
 
 namespace troupe::command {

@@ -13,7 +13,7 @@
 #include <thread>
 #include <utility>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 #include "tracker.hpp"
 
 namespace troupe::net {

@@ -5,9 +5,9 @@
 
 #include <troupe/combinators.hpp>
 
-#include "actors/clock.hpp"
 #include "gateway/http/base64.hpp"
 #include "http/codec/gzip.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 

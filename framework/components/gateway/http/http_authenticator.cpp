@@ -8,10 +8,10 @@
 #include <troupe/combinators.hpp>
 #include <troupe/detail/api/exception_message.hpp>
 
-#include "actors/clock.hpp"
 #include "api/bearer_token.hpp"
 #include "base/escape.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 

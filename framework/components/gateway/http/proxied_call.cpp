@@ -11,11 +11,11 @@
 #include <troupe/combinators.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/clock.hpp"
 #include "base/os/resource_limits.hpp"
 #include "gateway/cancellable_call.hpp"
 #include "gateway/http/body_reader.hpp"
 #include "reflection/stream_position.hpp"
+#include "runtime/clock.hpp"
 #include "wire/streaming/flow_control.hpp"
 
 namespace troupe::gateway {

@@ -10,7 +10,6 @@
 #include <troupe/principal.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/clock.hpp"
 #include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
 #include "base/method_names.hpp"
@@ -19,6 +18,7 @@
 #include "gateway/grpc/standard_services.hpp"
 #include "gateway/http/openapi.hpp"
 #include "gateway/http/proxied_call.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 

@@ -10,7 +10,7 @@
 
 #include <troupe/time.hpp>
 
-#include "actors/budget.hpp"
+#include "runtime/budget.hpp"
 
 namespace troupe::gateway {
 

@@ -10,10 +10,10 @@
 #include <troupe/offload.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/clock.hpp"
 #include "base/escape.hpp"
 #include "base/url.hpp"
 #include "net/security/private_file.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 

@@ -23,9 +23,9 @@
 #include <troupe/result.hpp>
 #include <troupe/synchronization.hpp>
 
-#include "actors/budget.hpp"
 #include "http/port/client_address.hpp"
 #include "node/config/gateway_options.hpp"
+#include "runtime/budget.hpp"
 
 namespace troupe::http {
 

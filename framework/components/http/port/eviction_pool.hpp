@@ -15,8 +15,8 @@
 #include <memory>
 #include <vector>
 
-#include "actors/budget.hpp"
 #include "http/port/client_address.hpp"
+#include "runtime/budget.hpp"
 
 namespace troupe::http {
 

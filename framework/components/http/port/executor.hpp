@@ -14,9 +14,9 @@
 #include <troupe/offload.hpp>
 #include <troupe/task.hpp>
 
-#include "actors/run_queue.hpp"
 #include "http/port/throttled_log.hpp"
 #include "net/event_loop.hpp"
+#include "runtime/run_queue.hpp"
 
 namespace troupe::http {
 

@@ -9,8 +9,8 @@
 
 #include <troupe/result.hpp>
 
-#include "actors/clock.hpp"
 #include "net/event_loop.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::http {
 

@@ -10,12 +10,12 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/timer.hpp>
 
-#include "actors/actor_runtime.hpp"
-#include "actors/clock.hpp"
 #include "base/escape.hpp"
 #include "base/json_writer.hpp"
 #include "base/url.hpp"
 #include "http/port/client_address.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::http {
 

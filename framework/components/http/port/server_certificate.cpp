@@ -3,7 +3,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::http {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "actors/rate_limited_logger.hpp"
+#include "runtime/rate_limited_logger.hpp"
 
 namespace troupe::http {
 

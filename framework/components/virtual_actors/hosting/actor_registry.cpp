@@ -6,9 +6,9 @@
 
 #include <troupe/actor_admin.troupe.hpp>
 
-#include "actors/blocking.hpp"
-#include "actors/clock.hpp"
-#include "actors/rate_limited_logger.hpp"
+#include "runtime/blocking.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "virtual_actors/hosting/operator_commands.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"

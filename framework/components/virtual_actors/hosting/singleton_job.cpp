@@ -8,8 +8,8 @@
 #include <troupe/job.troupe.hpp>
 #include <troupe/virtual_actors.hpp>
 
-#include "actors/clock.hpp"
 #include "api/time_limit.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "actors/run_queue.hpp"
 #include "router/calls/shard_placement.hpp"
+#include "runtime/run_queue.hpp"
 #include "virtual_actors/instance/actor_totals.hpp"
 
 namespace troupe::virtual_actors {

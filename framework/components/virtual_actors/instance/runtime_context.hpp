@@ -14,10 +14,10 @@
 #include <troupe/store.hpp>
 #include <troupe/virtual_actor.hpp>
 
-#include "actors/budget.hpp"
 #include "api/callback_awaiter.hpp"
 #include "api/running_call.hpp"
 #include "router/calls/shard_placement.hpp"
+#include "runtime/budget.hpp"
 #include "virtual_actors/instance/actor_totals.hpp"
 #include "virtual_actors/instance/instance_group.hpp"
 #include "virtual_actors/instance/suspect_limiter.hpp"

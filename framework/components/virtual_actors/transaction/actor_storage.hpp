@@ -21,7 +21,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/output_gate.hpp"
+#include "runtime/output_gate.hpp"
 #include "virtual_actors/instance/runtime_context.hpp"
 #include "virtual_actors/records/actor_record.hpp"
 #include "virtual_actors/records/change_set.hpp"

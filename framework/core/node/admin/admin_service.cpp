@@ -11,7 +11,6 @@
 
 #include <troupe/offload.hpp>
 
-#include "actors/clock.hpp"
 #include "api/callback_awaiter.hpp"
 #include "base/admin_services.hpp"
 #include "base/escape.hpp"
@@ -22,6 +21,7 @@
 #include "node/admin/policy_manager.hpp"
 #include "node/admin/serialization.hpp"
 #include "node/config/traffic_policy_file.hpp"
+#include "runtime/clock.hpp"
 #include "wire/schema_nodes.hpp"
 #include "wire/text.hpp"
 

@@ -12,9 +12,9 @@
 #include <troupe/admin.troupe.hpp>
 #include <troupe/synchronization.hpp>
 
-#include "actors/dedicated_thread.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/admin/node_metrics.hpp"
+#include "runtime/dedicated_thread.hpp"
 
 namespace troupe {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe {

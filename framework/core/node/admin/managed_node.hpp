@@ -18,7 +18,6 @@
 #include <troupe/options/node_options.hpp>
 #include <troupe/principal.hpp>
 
-#include "actors/node_context.hpp"
 #include "api/tracer.hpp"
 #include "base/escape.hpp"
 #include "membership/gossip_actor.hpp"
@@ -28,6 +27,7 @@
 #include "node/admin/replica_table.hpp"
 #include "node/logging/call_log_buffer.hpp"
 #include "router/router_group.hpp"
+#include "runtime/node_context.hpp"
 #include "server/server_group.hpp"
 
 namespace troupe {

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "actors/clock.hpp"
 #include "node/admin/policy_manager.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

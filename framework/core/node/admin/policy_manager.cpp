@@ -8,10 +8,10 @@
 
 #include <fmt/ranges.h>
 
-#include "actors/clock.hpp"
 #include "net/security/private_file.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/config/traffic_policy_file.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 

@@ -19,11 +19,11 @@
 
 #include <spdlog/logger.h>
 
-#include "actors/rate_limited_logger.hpp"
 #include "base/os/background_writer.hpp"
 #include "base/rpc/traffic_policy.hpp"
 #include "net/security/signature.hpp"
 #include "net/timer.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "traffic_policy/policy_store.hpp"
 
 namespace troupe {

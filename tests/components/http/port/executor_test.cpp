@@ -6,7 +6,7 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/actor_runtime.hpp"
+#include "runtime/actor_runtime.hpp"
 
 namespace troupe::http::executor_test {
 

@@ -8,11 +8,11 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/run_queue.hpp"
 #include "http/port/client_limits.hpp"
 #include "http/port/connection_table.hpp"
 #include "http/port/eviction_pool.hpp"
 #include "node/config/gateway_options.hpp"
+#include "runtime/run_queue.hpp"
 
 using namespace troupe;
 using namespace troupe::http;

@@ -15,10 +15,10 @@
 #include <troupe/admin.troupe.hpp>
 #include <troupe/troupe.hpp>
 
-#include "actors/blocking.hpp"
 #include "node/config/options.hpp"
 #include "node/node_access.hpp"
 #include "probe.troupe.hpp"
+#include "runtime/blocking.hpp"
 
 namespace loops {
 

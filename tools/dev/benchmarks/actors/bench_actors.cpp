@@ -16,10 +16,10 @@
 #include "../../lib/median.hpp"
 #include "../process_memory.hpp"
 #include "actors.troupe.hpp"
-#include "actors/clock.hpp"
 #include "cell.troupe.hpp"
 #include "fixture.hpp"
 #include "node/admin/status_reader.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -18,11 +18,11 @@
 #include <signal.h>
 
 #include "../load_balancing/network_namespace.hpp"
-#include "actors/clock.hpp"
 #include "bank.troupe.hpp"
 #include "cell.troupe.hpp"
 #include "components/virtual_actors/history.hpp"
 #include "fixture.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

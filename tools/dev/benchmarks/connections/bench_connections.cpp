@@ -20,12 +20,12 @@
 #include <CLI/CLI.hpp>
 #include <unistd.h>
 
-#include "actors/actor_runtime.hpp"
-#include "actors/clock.hpp"
 #include "hello.troupe.hpp"
 #include "net/connector.hpp"
 #include "net/security/keyring_file.hpp"
 #include "net/tls.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/clock.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/hello.hpp"
 

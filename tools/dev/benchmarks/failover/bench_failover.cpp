@@ -15,8 +15,8 @@
 #include <CLI/CLI.hpp>
 #include <signal.h>
 
-#include "actors/clock.hpp"
 #include "hello.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

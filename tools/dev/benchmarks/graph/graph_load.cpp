@@ -7,7 +7,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace bench {
 

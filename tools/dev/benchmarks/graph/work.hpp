@@ -4,7 +4,7 @@
 #include <chrono>
 #include <thread>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace bench {
 

@@ -7,8 +7,8 @@
 
 #include <troupe/troupe.hpp>
 
-#include "actors/clock.hpp"
 #include "load.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

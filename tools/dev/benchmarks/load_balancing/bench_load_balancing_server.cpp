@@ -11,9 +11,9 @@
 
 #include <troupe/troupe.hpp>
 
-#include "actors/clock.hpp"
 #include "execution_log.hpp"
 #include "load_balancing.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

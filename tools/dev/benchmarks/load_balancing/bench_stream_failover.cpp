@@ -18,7 +18,7 @@
 
 #include <troupe/node.hpp>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 #include "stream_checker.hpp"
 
 namespace {

@@ -6,7 +6,7 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::load_balancing {
 

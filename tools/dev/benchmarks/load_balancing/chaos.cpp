@@ -25,9 +25,9 @@
 
 #include <troupe/random.hpp>
 
-#include "actors/clock.hpp"
 #include "caller.hpp"
 #include "network_namespace.hpp"
+#include "runtime/clock.hpp"
 #include "stream_checker.hpp"
 #include "upload_checker.hpp"
 

@@ -5,8 +5,8 @@
 
 #include <troupe/ids.hpp>
 
-#include "actors/clock.hpp"
 #include "load_balancing.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::load_balancing {
 

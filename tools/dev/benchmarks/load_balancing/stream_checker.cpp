@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <load/sequence.hpp>
 
-#include "actors/clock.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::load_balancing {
 

@@ -1,7 +1,7 @@
 #include <caf/actor.hpp>
 #include <capnp/message.h>
 
-#include "actors/inbox.hpp"
+#include "runtime/inbox.hpp"
 #include <troupe/call.capnp.h>
 capnp::MallocMessageBuilder message;
 caf::actor whom;

@@ -4,7 +4,7 @@
 
 #include <caf/actor.hpp>
 
-#include "actors/run_queue.hpp"
+#include "runtime/run_queue.hpp"
 #include "balancing/policy.hpp"
 #include <troupe/node/node.hpp>
 std::thread worker;  // not a sans-IO module

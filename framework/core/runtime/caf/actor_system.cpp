@@ -1,0 +1,203 @@
+#include "runtime/caf/actor_system.hpp"
+
+#include <atomic>
+#include <future>
+#include <map>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include <caf/actor_addr.hpp>
+#include <caf/actor_registry.hpp>
+#include <caf/exit_reason.hpp>
+#include <caf/fwd.hpp>
+#include <caf/logger.hpp>
+#include <caf/scheduled_actor.hpp>
+#include <caf/send.hpp>
+
+#include <troupe/detail/caf_adapter.hpp>
+
+#include "base/os/thread.hpp"
+
+namespace troupe::runtime {
+
+namespace {
+
+// True once this thread's thread-local objects have been destroyed, which at exit happens before static
+// objects are destroyed. CAF keeps its logger in a thread-local, so `~actor_system` must then shut CAF down
+// on another thread to avoid releasing the logger twice.
+thread_local bool thread_locals_destroyed = false;
+struct thread_exit_sentinel {
+  ~thread_exit_sentinel() { thread_locals_destroyed = true; }
+  void ensure_constructed() {}
+};
+thread_local thread_exit_sentinel exit_sentinel;
+
+// The number of messages after which an application's actor yields its pool thread. CAF's default is
+// unlimited, which would let a busy actor starve the services.
+constexpr std::size_t max_messages_per_resume = 64;
+
+/// Throws `os::thread_error` unless the process can have `count` more threads. CAF crashes or hangs if it
+/// cannot create one of its threads.
+void require_threads(std::size_t count) {
+  std::vector<std::future<void>> threads;
+  std::promise<void> release;  // Its destructor lets the threads end.
+  const auto released = release.get_future().share();
+  try {
+    while (threads.size() < count)
+      threads.push_back(std::async(std::launch::async, [released] { released.wait(); }));
+  } catch (const std::system_error& cause) {
+    throw os::thread_error("worker pool", cause);
+  }
+}
+
+/// The wake-up message. It has one of CAF's own types, so Troupe needs no range of type IDs.
+using wake_up = caf::tick_atom;
+
+/// The CAF actor behind `actor_system::spawn`.
+class executor_actor final : public caf_adapter::bound_actor {
+ public:
+  executor_actor(caf::actor_config& config, os::executor* executor, std::function<next_step()> on_wake_up,
+                 std::shared_ptr<void> lifetime)
+      : bound_actor(config, [this](caf::resumable& job) { schedule_job(job); }),
+        lifetime_(std::move(lifetime)),
+        executor_(*executor),
+        on_wake_up_(std::move(on_wake_up)),
+        self_(caf::actor_cast<caf::actor>(this)) {}
+
+ private:
+  caf::behavior make_behavior() override {
+    return {[this](wake_up) {
+      const auto step = on_wake_up_();
+      if (step == next_step::yield) must_wake_again_ = true;
+      if (step != next_step::exit) return;
+      on_wake_up_ = nullptr;
+      self_ = nullptr;
+      quit();
+    }};
+  }
+
+  void schedule_job(caf::resumable& job) {
+    if (&job != this) return caf_adapter::schedule(home_system(), job);
+    executor_.post([this] { run(); });
+  }
+
+  /// Uses the reference that CAF has passed to `schedule_job`.
+  void run() {
+    constexpr std::size_t max_messages = 2;  // With 1, CAF would not check whether the mailbox is empty.
+    os::ensure_signal_stack();               // CAF starts the threads of the pool.
+    const auto result = resume(&unit(), max_messages);
+    // If this message were sent from the handler, the actor would process it immediately instead of yielding.
+    if (must_wake_again_.exchange(false)) caf_adapter::send(caf::actor_cast<caf::actor>(this), wake_up{});
+    if (result == resume_later) return schedule_job(*this);
+    intrusive_ptr_release(ctrl());
+  }
+
+  const std::shared_ptr<void> lifetime_;
+  os::executor& executor_;
+  std::function<next_step()> on_wake_up_;
+  caf::actor self_;  // Keeps the actor alive until it exits.
+  /// Atomic because another thread may already be running the actor again when `run` reads it.
+  std::atomic<bool> must_wake_again_{false};
+};
+
+}  // namespace
+
+/// Tracks the CAF actors that an application spawns, so that the node can stop them. Thread-safe.
+///
+/// CAF counts its actors but cannot list them. The worker pool therefore shows this class each job, so that
+/// it sees an actor when the actor is scheduled for the first time. Detached and blocking actors do not run
+/// on the pool, so they are not tracked.
+class user_actors {
+ public:
+  /// Tracks `job` if it is an actor that has not run yet.
+  void observe(caf::resumable& job) {
+    if (!is_tracking.load(std::memory_order_relaxed) || job.subtype() != caf::resumable::scheduled_actor)
+      return;
+    auto& actor = static_cast<caf::scheduled_actor&>(job);
+    // Actors that are not registered are `hidden` ones, which belong to CAF.
+    if (actor.getf(caf::abstract_actor::is_initialized_flag) ||
+        !actor.getf(caf::abstract_actor::is_registered_flag))
+      return;
+    {
+      const std::lock_guard lock(mutex_);
+      actors_.emplace(actor.id(), actor.address());
+    }
+    actor.attach_functor([this, id = actor.id()] {
+      const std::lock_guard lock(mutex_);
+      actors_.erase(id);
+    });
+  }
+
+  /// Returns a copy, because sending to an actor may schedule it or release its last reference.
+  std::map<caf::actor_id, caf::actor_addr> list() {
+    const std::lock_guard lock(mutex_);
+    return actors_;
+  }
+
+  std::atomic<bool> is_tracking{false};
+
+ private:
+  std::mutex mutex_;
+  std::map<caf::actor_id, caf::actor_addr> actors_;  // weak references, so unreachable actors still exit
+};
+
+actor_system::actor_system(std::size_t pool_threads, const configurator& configure)
+    : user_actors_(std::make_unique<user_actors>()) {
+  constexpr std::size_t helper_threads = 3;  // CAF's clock, printer and logger
+  require_threads(pool_threads + helper_threads);
+  exit_sentinel.ensure_constructed();
+  caf_adapter::initialize();
+  config_ = std::make_unique<caf::actor_system_config>();
+  if (configure) configure(*config_);
+  const auto observe_job = [tracker = user_actors_.get()](caf::resumable& job) { tracker->observe(job); };
+  system_ = caf_adapter::start_system(*config_, {pool_threads, max_messages_per_resume, observe_job});
+  system_->await_actors_before_shutdown(false);
+  detach_current_thread();
+}
+
+actor_system::~actor_system() {
+  if (thread_locals_destroyed)
+    os::start_thread("cleanup thread", [this] { system_.reset(); }).join();
+  else
+    system_.reset();
+}
+
+void actor_system::post(std::function<void()> job) {
+  auto guarded_job = [job = std::move(job)] { os::abort_on_exception("worker pool", job); };
+  caf_adapter::schedule(*system_, *new caf_adapter::function_job(std::move(guarded_job)));
+}
+
+std::function<void()> actor_system::spawn(os::executor& target, std::function<next_step()> on_wake_up,
+                                          std::shared_ptr<void> lifetime) {
+  const caf::actor actor =
+      system_->spawn<executor_actor>(&target, std::move(on_wake_up), std::move(lifetime));
+  detach_current_thread();
+  return [address = actor.address()] {
+    if (const auto receiver = caf::actor_cast<caf::actor>(address)) caf_adapter::send(receiver, wake_up{});
+  };
+}
+
+caf::actor_system& actor_system::share() {
+  user_actors_->is_tracking = true;
+  return *system_;
+}
+
+bool actor_system::is_shared() const { return user_actors_->is_tracking; }
+
+void actor_system::stop_user_actors(bool force) {
+  for (const auto& [id, address] : user_actors_->list())
+    caf::anon_send_exit(address, force ? caf::exit_reason::kill : caf::exit_reason::user_shutdown);
+}
+
+bool actor_system::has_user_actors() const { return !user_actors_->list().empty(); }
+
+std::size_t actor_system::running_actors() const { return system_->registry().running(); }
+
+bool actor_system::is_on_pool_thread() { return caf_adapter::is_pool_thread; }
+
+void actor_system::detach_current_thread() {
+  if (!thread_locals_destroyed) CAF_SET_LOGGER_SYS(nullptr);
+}
+
+}  // namespace troupe::runtime

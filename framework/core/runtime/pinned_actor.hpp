@@ -1,0 +1,117 @@
+// The base class of the framework's actors. Each is the state of one CAF actor, which always runs on the same
+// executor: an event loop, the worker pool or a `dedicated_thread`.
+//
+// Work arrives in inboxes, and the CAF actor gets one wake-up message for each batch of it. The run that
+// handles such a batch is called a turn. Start an actor with `actor_runtime::spawn`.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <troupe/time.hpp>
+
+#include "runtime/caf/actor_system.hpp"
+#include "runtime/inbox.hpp"
+
+namespace troupe::runtime {
+
+/// A queue of functions for an actor to run.
+using command_inbox = inbox<std::function<void()>>;
+/// A thread-safe function that queues a command for an actor to run. It drops the command if the actor has
+/// exited.
+using poster = std::function<void(std::function<void()>)>;
+/// Receives the message of the exception that stopped an actor, or an empty string after a normal exit.
+using exit_listener = std::function<void(const std::string& failure)>;
+
+class wake_state;
+
+/// Delays the wake-ups that this thread sends until the object is destroyed. A thread that passes several
+/// items to an actor then finishes the batch before the actor's thread starts to compete for its core. The
+/// code in the scope must not block. Scopes may be nested.
+class wake_batch {
+ public:
+  wake_batch();
+  wake_batch(const wake_batch&) = delete;
+  wake_batch& operator=(const wake_batch&) = delete;
+  ~wake_batch();
+
+ private:
+  friend class wake_state;
+
+  wake_batch* const outer_;
+  std::vector<std::shared_ptr<wake_state>> delayed_;
+};
+
+class pinned_actor {
+ public:
+  /// By default, an uncaught exception stops only this actor. If the node cannot work without the actor, pass
+  /// a name such as "router" as `critical_component`. An uncaught exception then aborts the process with a
+  /// message that includes this name, so that peers see a dead node rather than one that looks alive but
+  /// never responds.
+  explicit pinned_actor(const char* critical_component = nullptr);
+  pinned_actor(const pinned_actor&) = delete;
+  pinned_actor& operator=(const pinned_actor&) = delete;
+  virtual ~pinned_actor() = default;
+
+  // The public functions are thread-safe.
+
+  /// Queues `command` to run on this actor, in FIFO order, or drops it if the actor has exited. Code that may
+  /// outlive this object must use `make_poster` instead.
+  void post(std::function<void()> command) { commands_->post(std::move(command)); }
+  poster make_poster() const {
+    return [commands = commands_](std::function<void()> command) { commands->post(std::move(command)); };
+  }
+  /// Returns a thread-safe function that wakes this actor, and that does nothing once the actor has exited.
+  std::function<void()> make_waker() const;
+  /// Makes the actor exit after the commands that were posted earlier.
+  void request_exit() {
+    post([this] { quit(); });
+  }
+  /// Blocks until the actor has exited. Must not be called from an actor.
+  void wait_for_exit() const;
+
+ protected:
+  /// Runs once on the actor, before the first call to `turn()`. An exception has the same effect as one
+  /// thrown by `turn()`.
+  virtual void begin() {}
+  /// Does one batch of the actor's work, taken from its inboxes. Runs each time the actor is woken, after the
+  /// functions that were posted to the actor have run.
+  virtual void turn() {}
+  /// Runs once on the actor when it exits for any reason. Must not throw.
+  virtual void on_exit() {}
+  /// Like `make_waker`, but posts the turn straight to `loop`, which costs a tenth of a CAF message.
+  /// REQUIRES: this actor runs on `loop`, and the function is not called once `loop` has been destroyed.
+  std::function<void()> make_direct_waker(os::executor& loop);
+  /// Requests another call to `turn`, for work that the current call leaves undone. The actor first yields to
+  /// the other actors waiting for its thread and, on the event loop, to pending socket events.
+  void request_turn() { is_turn_requested_ = true; }
+  /// Makes the actor exit once the current batch of commands, or the current turn, has ended.
+  void quit() { exit_reason_.emplace(); }
+
+ private:
+  friend class actor_runtime;
+
+  /// Starts the actor. `send_wake_up` must make its CAF actor call `on_wake_up`.
+  void start(std::function<void()> send_wake_up);
+  next_step on_wake_up(duration time_slice, const exit_listener& on_exited);
+  /// Runs turns until there is no more work, or `time_slice` has passed.
+  next_step run(duration time_slice);
+  void run_turn();
+  void finish(const exit_listener& on_exited);
+
+  const char* const critical_component_;
+  const std::shared_ptr<wake_state> wake_state_;
+  const std::shared_ptr<command_inbox> commands_ = std::make_shared<command_inbox>();
+  std::vector<std::function<void()>> command_batch_;
+  bool has_begun_ = false;
+  bool is_turn_requested_ = false;
+  std::optional<std::string> exit_reason_;  // set once the actor must exit; see `exit_listener`
+  std::atomic<bool> has_exited_{false};
+};
+
+}  // namespace troupe::runtime
