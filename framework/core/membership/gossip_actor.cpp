@@ -113,7 +113,7 @@ void gossip_actor::begin() {
   flush_actions();
 }
 
-void gossip_actor::turn() {
+void gossip_actor::run_batch() {
   flush_actions();
   loop_.flush();
 }

@@ -111,7 +111,7 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
 
  protected:
   void begin() override;
-  void turn() override;
+  void run_batch() override;
 
  private:
   enum class deadline {

@@ -26,7 +26,7 @@ void task_runner::run(std::string name, task_function work, time_point deadline)
 
 void task_runner::begin() { queue_->items().open(make_waker()); }
 
-void task_runner::turn() {
+void task_runner::run_batch() {
   const runtime::run_queue::scope queue_scope(queue_);
   queue_->run(*this);
 }

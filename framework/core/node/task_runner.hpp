@@ -28,7 +28,7 @@ class task_runner final : public runtime::pinned_actor,
 
  private:
   void begin() override;
-  void turn() override;
+  void run_batch() override;
   void on_exit() override;
   void on_exception() override;
   void on_step() override { tasks_->reap(); }

@@ -184,7 +184,7 @@ void router_actor::begin() {
   });
 }
 
-void router_actor::turn() {
+void router_actor::run_batch() {
   inbox_.take(inbox_batch_);
   apply_node_changes();  // A call must not overtake a change that its caller has already seen.
   const auto now = runtime::now();
@@ -561,7 +561,7 @@ void router_actor::on_batch_end() {
 
 void router_actor::stop() {
   post([this] {
-    turn();
+    run_batch();
     // Make `run_actions` do nothing from now on, because all calls are about to fail.
     running_actions_ = true;
     for (auto& call : calls_) {

@@ -74,7 +74,7 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
 
  protected:
   void begin() override;
-  void turn() override;
+  void run_batch() override;
 
  private:
   // Called by the connection pool.

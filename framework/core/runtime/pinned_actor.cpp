@@ -38,12 +38,12 @@ class wake_state : public std::enable_shared_from_this<wake_state> {
     if (current_wake_batch == nullptr) return send();
     current_wake_batch->delayed_.push_back(shared_from_this());
   }
-  /// Makes this thread's writes visible to the next turn. CAF's mailbox does so too, but ThreadSanitizer
+  /// Makes this thread's writes visible to the next batch. CAF's mailbox does so too, but ThreadSanitizer
   /// cannot see that. REQUIRES: the actor is not idle.
   void hand_over() { (void)phase_.exchange(phase::woken); }
   /// The actor calls this before it looks at its inboxes.
-  void begin_turn() { (void)phase_.exchange(phase::running); }
-  /// Returns false if the actor has been woken since `begin_turn`, and so must run again.
+  void begin_batch() { (void)phase_.exchange(phase::running); }
+  /// Returns false if the actor has been woken since `begin_batch`, and so must run again.
   bool try_sleep() {
     auto expected = phase::running;
     return phase_.compare_exchange_strong(expected, phase::idle);
@@ -75,8 +75,8 @@ std::function<void()> pinned_actor::make_direct_waker(os::executor& loop) {
     loop.post([state] {
       auto* const actor = state->actor;
       if (actor == nullptr) return;
-      actor->run_turn();
-      if (actor->exit_reason_ || actor->is_turn_requested_) state->wake();
+      actor->run_once();
+      if (actor->exit_reason_ || actor->is_batch_requested_) state->wake();
     });
   };
 }
@@ -100,9 +100,9 @@ next_step pinned_actor::on_wake_up(duration time_slice, const exit_listener& on_
 
 next_step pinned_actor::run(duration time_slice) {
   for (auto slice_end = never;;) {
-    wake_state_->begin_turn();
-    run_turn();
-    if (exit_reason_ || std::exchange(is_turn_requested_, false)) break;
+    wake_state_->begin_batch();
+    run_once();
+    if (exit_reason_ || std::exchange(is_batch_requested_, false)) break;
     if (wake_state_->try_sleep()) return next_step::wait;
     const auto current = now();
     if (current >= slice_end) break;
@@ -113,7 +113,7 @@ next_step pinned_actor::run(duration time_slice) {
   return step;
 }
 
-void pinned_actor::run_turn() {
+void pinned_actor::run_once() {
   if (exit_reason_) return;
   try {
     if (!std::exchange(has_begun_, true)) {
@@ -123,7 +123,7 @@ void pinned_actor::run_turn() {
     commands_->take(command_batch_);
     for (auto& command : command_batch_) command();
     command_batch_.clear();
-    if (!exit_reason_) turn();
+    if (!exit_reason_) run_batch();
   } catch (...) {
     if (critical_component_ != nullptr) os::abort_with(critical_component_, std::current_exception());
     exit_reason_ = describe_failure(std::current_exception());

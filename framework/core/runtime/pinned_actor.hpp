@@ -1,8 +1,8 @@
 // The base class of the framework's actors. Each is the state of one CAF actor, which always runs on the same
 // executor: an event loop, the worker pool or a `dedicated_thread`.
 //
-// Work arrives in inboxes, and the CAF actor gets one wake-up message for each batch of it. The run that
-// handles such a batch is called a turn. Start an actor with `actor_runtime::spawn`.
+// Work arrives in inboxes, and the CAF actor gets one wake-up message for each batch of it. Start an actor
+// with `actor_runtime::spawn`.
 #pragma once
 
 #include <atomic>
@@ -76,21 +76,21 @@ class pinned_actor {
   void wait_for_exit() const;
 
  protected:
-  /// Runs once on the actor, before the first call to `turn()`. An exception has the same effect as one
-  /// thrown by `turn()`.
+  /// Runs once on the actor, before the first call to `run_batch()`. An exception has the same effect as one
+  /// thrown by `run_batch()`.
   virtual void begin() {}
   /// Does one batch of the actor's work, taken from its inboxes. Runs each time the actor is woken, after the
   /// functions that were posted to the actor have run.
-  virtual void turn() {}
+  virtual void run_batch() {}
   /// Runs once on the actor when it exits for any reason. Must not throw.
   virtual void on_exit() {}
-  /// Like `make_waker`, but posts the turn straight to `loop`, which costs a tenth of a CAF message.
+  /// Like `make_waker`, but posts the batch straight to `loop`, which costs a tenth of a CAF message.
   /// REQUIRES: this actor runs on `loop`, and the function is not called once `loop` has been destroyed.
   std::function<void()> make_direct_waker(os::executor& loop);
-  /// Requests another call to `turn`, for work that the current call leaves undone. The actor first yields to
-  /// the other actors waiting for its thread and, on the event loop, to pending socket events.
-  void request_turn() { is_turn_requested_ = true; }
-  /// Makes the actor exit once the current batch of commands, or the current turn, has ended.
+  /// Requests another call to `run_batch`, for work that the current call leaves undone. The actor first
+  /// yields to the other actors waiting for its thread and, on the event loop, to pending socket events.
+  void request_batch() { is_batch_requested_ = true; }
+  /// Makes the actor exit once the current batch has ended.
   void quit() { exit_reason_.emplace(); }
 
  private:
@@ -99,9 +99,9 @@ class pinned_actor {
   /// Starts the actor. `send_wake_up` must make its CAF actor call `on_wake_up`.
   void start(std::function<void()> send_wake_up);
   next_step on_wake_up(duration time_slice, const exit_listener& on_exited);
-  /// Runs turns until there is no more work, or `time_slice` has passed.
+  /// Runs batches until there is no more work, or `time_slice` has passed.
   next_step run(duration time_slice);
-  void run_turn();
+  void run_once();
   void finish(const exit_listener& on_exited);
 
   const char* const critical_component_;
@@ -109,7 +109,7 @@ class pinned_actor {
   const std::shared_ptr<command_inbox> commands_ = std::make_shared<command_inbox>();
   std::vector<std::function<void()>> command_batch_;
   bool has_begun_ = false;
-  bool is_turn_requested_ = false;
+  bool is_batch_requested_ = false;
   std::optional<std::string> exit_reason_;  // set once the actor must exit; see `exit_listener`
   std::atomic<bool> has_exited_{false};
 };

@@ -33,7 +33,7 @@ void server_actor::begin() {
   arm_timer();
 }
 
-void server_actor::turn() {
+void server_actor::run_batch() {
   ingress_.read_local(runtime::now());
   dispatcher_.process_outbox();
   check_drained();
@@ -110,7 +110,7 @@ void server_actor::check_services_stopped() {
 
 void server_actor::stop() {
   post([this] {
-    turn();  // Send the responses from the services that have just stopped.
+    run_batch();  // Send the responses from the services that have just stopped.
     dispatcher_.close();
     ingress_.close("the node is stopping");
     supervisor_.remove_all();

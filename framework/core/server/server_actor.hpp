@@ -88,7 +88,7 @@ class server_actor final : public runtime::pinned_actor {
 
  protected:
   void begin() override;
-  void turn() override;
+  void run_batch() override;
 
  private:
   static constexpr duration check_interval = admission::stuck_detector::interval;

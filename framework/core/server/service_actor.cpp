@@ -29,14 +29,14 @@ void service_actor::begin() {
   queue_->items().open(make_waker());
 }
 
-void service_actor::turn() {
+void service_actor::run_batch() {
   const runtime::run_queue::scope queue_scope(queue_);
   queue_->set_active(true);
   now_ = runtime::now();
   queue_->run(*this);
   const bool can_continue = start_requests();
   queue_->set_active(can_continue);
-  if (can_continue) request_turn();
+  if (can_continue) request_batch();
   if (loop_ != nullptr) loop_->flush();
 }
 
@@ -64,8 +64,8 @@ void service_actor::on_request(std::unique_ptr<runtime::queued_request, runtime:
 bool service_actor::start_requests() {
   // After starting requests for this long, the actor yields, so that other actors on the thread can run and
   // newly arrived requests can enter the request queue.
-  constexpr duration max_turn_duration = 1ms;
-  for (const auto turn_end = now_ + max_turn_duration; now_ < turn_end || requests_.empty();) {
+  constexpr duration max_batch_duration = 1ms;
+  for (const auto batch_end = now_ + max_batch_duration; now_ < batch_end || requests_.empty();) {
     auto [request, retry_at] = requests_.pop(index_, now_, dropped_);
     if (!dropped_.empty()) queue_->count_step();
     dropped_.clear();  // This hands the requests back to the server actor, which sends their responses.

@@ -31,7 +31,7 @@ class service_actor final : public runtime::pinned_actor, private runtime::run_q
 
  protected:
   void begin() override;
-  void turn() override;
+  void run_batch() override;
   void on_exit() override;
 
  private:
@@ -42,7 +42,7 @@ class service_actor final : public runtime::pinned_actor, private runtime::run_q
   void on_exception() override { handler_->caught(); }
   void on_step() override;
   void on_request(std::unique_ptr<runtime::queued_request, runtime::request_returner> queued) override;
-  /// Starts requests until none can start or the turn is over. Returns false in the first case.
+  /// Starts requests until none can start or the batch has used its time. Returns false in the first case.
   bool start_requests();
 
   handler_factory make_handler_;

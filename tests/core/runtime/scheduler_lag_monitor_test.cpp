@@ -36,7 +36,7 @@ void occupy_worker(const std::shared_future<void>& release, os::executor& execut
 /// Simulates an overloaded service: an actor that takes 10 ms each time it is scheduled, and always has more
 /// work ready.
 class busy_actor final : public pinned_actor {
-  void turn() override {
+  void run_batch() override {
     make_waker()();
     std::this_thread::sleep_for(10ms);
     if (++turns_ == 60) quit();
