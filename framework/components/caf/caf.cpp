@@ -41,9 +41,10 @@ requester_base::requester_base(caf::actor_config& config, const caf::actor& rece
                                std::function<void(troupe::error)> on_failure)
     : event_based_actor(config), receiver_(receiver.address()), on_failure_(std::move(on_failure)) {
   // An actor that exits normally may have delegated the request, so only a failure ends the wait.
-  caf_adapter::monitor(*this, receiver, [this](const caf::error& reason) {
-    if (reason) finish_with(caf::make_error(caf::sec::request_receiver_down));
+  caf_adapter::set_down_handler(*this, [this](const caf::down_msg& down) {
+    if (down.reason) finish_with(caf::make_error(caf::sec::request_receiver_down));
   });
+  caf_adapter::monitor(*this, receiver);
 }
 
 void requester_base::finish() {

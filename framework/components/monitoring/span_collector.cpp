@@ -196,19 +196,15 @@ void collect_spans(managed_node& node, telemetry::span_position since,
         },
         respond);
   };
-  const auto read_requests = [since](server::server_actor& actor, auto respond) {
-    actor.read_request_log(since.requests[actor.loop_index()], max_batch_size, respond);
-  };
   runtime::gather<std::vector<router::recent_call>>(
-      node.router().actors(), read_calls,
-      [&node, since, read_requests, on_ready = std::move(on_ready)](auto call_lists) {
+      node.router().actors(), read_calls, [&node, since, on_ready = std::move(on_ready)](auto call_lists) {
         const auto calls = std::make_shared<decltype(call_lists)>(std::move(call_lists));
-        runtime::gather<std::vector<server::served_request>>(
-            node.server().actors(), read_requests, [&node, since, on_ready, calls](auto requests) {
-              on_ready([&node, since, calls, requests = std::move(requests)] {
-                return make_batch(node, since, *calls, requests);
-              });
-            });
+        node.server().read_request_logs(since.requests, max_batch_size,
+                                        [&node, since, on_ready, calls](auto requests) {
+                                          on_ready([&node, since, calls, requests = std::move(requests)] {
+                                            return make_batch(node, since, *calls, requests);
+                                          });
+                                        });
       });
 }
 

@@ -91,7 +91,7 @@ void local_replicas::announce(const std::string& service) {
   const std::lock_guard lock(mutex_);
   auto& replica = records_.at(service);
   replica.has_started = true;
-  node_.server().set_methods(replica.methods, [] {});  // They may have changed while the service started.
+  node_.server().set_methods(replica.methods);  // They may have changed while the service started.
   update(replica);
 }
 
@@ -134,7 +134,7 @@ void local_replicas::on_joined() {
   has_joined_ = true;
   // No service may be announced as ready before its own gate has been checked.
   for (auto& [name, replica] : records_)
-    if (follow_versions(replica)) node_.server().set_methods(replica.methods, [] {});
+    if (follow_versions(replica)) node_.server().set_methods(replica.methods);
   publish();
 }
 
@@ -147,7 +147,7 @@ void local_replicas::set_policy_files(policy_manager::texts_by_service texts) {
 // --- Other versions ------------------------------------------------------------------------------------
 
 void local_replicas::update(record& replica) {
-  if (follow_versions(replica)) node_.server().set_methods(replica.methods, [] {});
+  if (follow_versions(replica)) node_.server().set_methods(replica.methods);
   publish();
 }
 

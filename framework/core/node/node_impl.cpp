@@ -328,12 +328,13 @@ void node_impl::start_actors() {
     actor->attach_to_node(server().actors()[actor->loop_index()]->local_requests(),
                           [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
   if (!options.version_label.empty()) gossip().set_version_label(options.version_label);
-  if (!options.join.empty()) server().set_joining(true);
   router().start();
+  server().start();
+  if (!options.join.empty()) server().set_joining(true);
   runtime_->loop().post(
       [this] { policies_->start(std::bind_front(&local_replicas::set_policy_files, hosted_.get())); });
   runtime_->start(gossip_, runtime_->loop());
-  server().start();
+  server().start_accepting();
   const auto task_queue = runtime_->make_run_queue();
   task_runner_ = std::make_shared<task_runner>(task_queue, port, handler_log_, telemetry);
   runtime_->start_on_pool(task_runner_, *task_queue);

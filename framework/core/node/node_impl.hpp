@@ -114,7 +114,8 @@ class node_impl final : public managed_node {
   void create_gossip(net::owned_fd socket, security::keyring keys);
   void on_members_changed(const std::vector<membership::member>& members);
   void create_server(net::owned_fd socket);
-  /// Starts the routers, the gossip actor and the servers. They call each other, so all must exist by then.
+  /// Starts the routers, the servers and the gossip actor, in an order in which none gets a message too
+  /// early.
   void start_actors();
   void start_client_interceptors();
   /// Stops the node and throws `start_error` on failure.

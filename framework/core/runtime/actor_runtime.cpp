@@ -64,25 +64,27 @@ actor_runtime::actor_runtime(const runtime_options& options)
 actor_runtime::~actor_runtime() { stop(); }
 
 void actor_runtime::start(const std::shared_ptr<pinned_actor>& actor, os::executor& executor,
-                          exit_listener on_exited) {
-  auto run = [actor, on_exited = std::move(on_exited)] {
-    return actor->on_wake_up(thread_time_slice, on_exited);
-  };
-  actor->start(system_.spawn(executor, std::move(run), weak_work_token_.lock()));
+                          caf::event_based_actor* monitor) {
+  const auto address = system_.spawn(
+      executor, actor, [&woken = *actor] { return woken.run(thread_time_slice); }, weak_work_token_.lock(),
+      monitor);
+  actor->start(address, [address] { address.wake(); });
 }
 
 void actor_runtime::start_on_pool(const std::shared_ptr<pinned_actor>& actor, const run_queue& queue,
-                                  exit_listener on_exited) {
+                                  caf::event_based_actor* monitor) {
   auto& home = loop(queue.loop_index());
-  if (!has_threads()) return start(actor, home, std::move(on_exited));
+  if (!has_threads()) return start(actor, home, monitor);
   const auto executor = std::make_shared<adaptive_executor>(home);
-  auto run_on_pool_thread = [actor, executor, on_exited = std::move(on_exited)] {
+  auto run_on_pool_thread = [&woken = *actor, executor] {
     const auto started = now();
-    const auto step = actor->on_wake_up(pool_time_slice, on_exited);
+    const auto step = woken.run(pool_time_slice);
     executor->record_run(now() - started);
     return step;
   };
-  executor->send_to_pool = system_.spawn(system_, std::move(run_on_pool_thread), weak_work_token_.lock());
+  const auto address =
+      system_.spawn(system_, actor, std::move(run_on_pool_thread), weak_work_token_.lock(), monitor);
+  executor->send_to_pool = [address] { address.wake(); };
   // This needs no CAF message. An actor that has been woken gets no other wake-up until it waits again, so it
   // can neither run elsewhere nor exit meanwhile.
   executor->run_in_place = [&woken = *actor, &self = *executor] {
@@ -91,7 +93,7 @@ void actor_runtime::start_on_pool(const std::shared_ptr<pinned_actor>& actor, co
     self.record_run(now() - started);
     if (step != next_step::wait) self.send_to_pool();
   };
-  actor->start([executor, work_token = weak_work_token_] {
+  actor->start(address, [executor, work_token = weak_work_token_] {
     const auto keeps_home_alive = work_token.lock();
     executor->schedule();
   });

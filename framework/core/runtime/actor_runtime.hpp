@@ -69,14 +69,14 @@ class actor_runtime {
   bool has_threads() const { return own_system_ != nullptr; }
   scheduler_lag_monitor& lag_monitor() { return lag_monitor_; }
 
-  /// Starts `actor` on `executor`, which must remain valid until the actor has exited. `on_exited`, if set,
-  /// runs on that executor after `pinned_actor::on_exit`.
+  /// Starts `actor` on `executor`, which must remain valid until the actor has exited. If `monitor` is not
+  /// null, it gets a down message after `pinned_actor::on_exit`.
   void start(const std::shared_ptr<pinned_actor>& actor, os::executor& executor,
-             exit_listener on_exited = {});
+             caf::event_based_actor* monitor = nullptr);
   /// Starts `actor` on the worker pool, with an `adaptive_executor` whose home is the loop of `queue`. In a
-  /// simulation, the actor runs on that loop.
+  /// simulation, the actor runs on that loop. It must have no behavior, because it also runs outside CAF.
   void start_on_pool(const std::shared_ptr<pinned_actor>& actor, const run_queue& queue,
-                     exit_listener on_exited = {});
+                     caf::event_based_actor* monitor = nullptr);
   /// Creates an actor from `arguments`, and starts it on `executor`.
   template <class Actor, class... Arguments>
   std::shared_ptr<Actor> spawn(os::executor& executor, Arguments&&... arguments) {

@@ -63,7 +63,7 @@ wake_batch::~wake_batch() {
 }
 
 pinned_actor::pinned_actor(const char* critical_component)
-    : critical_component_(critical_component), wake_state_(std::make_shared<wake_state>()) {}
+    : actor_state(critical_component), wake_state_(std::make_shared<wake_state>()) {}
 
 std::function<void()> pinned_actor::make_waker() const {
   return [state = wake_state_] { state->wake(); };
@@ -86,16 +86,11 @@ void pinned_actor::wait_for_exit() const {
   has_exited_.wait(false);
 }
 
-void pinned_actor::start(std::function<void()> send_wake_up) {
+void pinned_actor::start(actor_address address, std::function<void()> send_wake_up) {
+  address_ = std::move(address);
   wake_state_->send = std::move(send_wake_up);
   wake_state_->hand_over();
   wake_state_->send();
-}
-
-next_step pinned_actor::on_wake_up(duration time_slice, const exit_listener& on_exited) {
-  const auto step = run(time_slice);
-  if (step == next_step::exit) os::abort_on_exception("actor scheduler", [&] { finish(on_exited); });
-  return step;
 }
 
 next_step pinned_actor::run(duration time_slice) {
@@ -130,12 +125,16 @@ void pinned_actor::run_once() {
   }
 }
 
-void pinned_actor::finish(const exit_listener& on_exited) {
+void pinned_actor::on_message_handled() {
+  run_once();
+  if (is_batch_requested_) wake_state_->wake();
+}
+
+void pinned_actor::finish() {
   wake_state_->actor = nullptr;
   commands_->close();
   command_batch_.clear();
   on_exit();
-  if (on_exited) on_exited(*exit_reason_);
   has_exited_ = true;
   has_exited_.notify_all();
 }

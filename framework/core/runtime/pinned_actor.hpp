@@ -1,15 +1,14 @@
 // The base class of the framework's actors. Each is the state of one CAF actor, which always runs on the same
 // executor: an event loop, the worker pool or a `dedicated_thread`.
 //
-// Work arrives in inboxes, and the CAF actor gets one wake-up message for each batch of it. Start an actor
-// with `actor_runtime::spawn`.
+// Calls and their results arrive in inboxes, and the CAF actor gets one wake-up message for each batch of
+// them. All other messages are CAF messages, which `make_behavior` lists. Start an actor with
+// `actor_runtime::spawn`.
 #pragma once
 
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -25,8 +24,6 @@ using command_inbox = inbox<std::function<void()>>;
 /// A thread-safe function that queues a command for an actor to run. It drops the command if the actor has
 /// exited.
 using poster = std::function<void(std::function<void()>)>;
-/// Receives the message of the exception that stopped an actor, or an empty string after a normal exit.
-using exit_listener = std::function<void(const std::string& failure)>;
 
 class wake_state;
 
@@ -47,16 +44,13 @@ class wake_batch {
   std::vector<std::shared_ptr<wake_state>> delayed_;
 };
 
-class pinned_actor {
+class pinned_actor : public actor_state {
  public:
   /// By default, an uncaught exception stops only this actor. If the node cannot work without the actor, pass
   /// a name such as "router" as `critical_component`. An uncaught exception then aborts the process with a
   /// message that includes this name, so that peers see a dead node rather than one that looks alive but
   /// never responds.
   explicit pinned_actor(const char* critical_component = nullptr);
-  pinned_actor(const pinned_actor&) = delete;
-  pinned_actor& operator=(const pinned_actor&) = delete;
-  virtual ~pinned_actor() = default;
 
   // The public functions are thread-safe.
 
@@ -66,6 +60,8 @@ class pinned_actor {
   poster make_poster() const {
     return [commands = commands_](std::function<void()> command) { commands->post(std::move(command)); };
   }
+  /// REQUIRES: the actor has been started.
+  const actor_address& address() const { return address_; }
   /// Returns a thread-safe function that wakes this actor, and that does nothing once the actor has exited.
   std::function<void()> make_waker() const;
   /// Makes the actor exit after the commands that were posted earlier.
@@ -96,21 +92,20 @@ class pinned_actor {
  private:
   friend class actor_runtime;
 
-  /// Starts the actor. `send_wake_up` must make its CAF actor call `on_wake_up`.
-  void start(std::function<void()> send_wake_up);
-  next_step on_wake_up(duration time_slice, const exit_listener& on_exited);
+  /// Starts the actor. `send_wake_up` must make the CAF actor at `address` call `run`.
+  void start(actor_address address, std::function<void()> send_wake_up);
   /// Runs batches until there is no more work, or `time_slice` has passed.
   next_step run(duration time_slice);
   void run_once();
-  void finish(const exit_listener& on_exited);
+  void on_message_handled() final;
+  void finish() final;
 
-  const char* const critical_component_;
+  actor_address address_;
   const std::shared_ptr<wake_state> wake_state_;
   const std::shared_ptr<command_inbox> commands_ = std::make_shared<command_inbox>();
   std::vector<std::function<void()>> command_batch_;
   bool has_begun_ = false;
   bool is_batch_requested_ = false;
-  std::optional<std::string> exit_reason_;  // set once the actor must exit; see `exit_listener`
   std::atomic<bool> has_exited_{false};
 };
 

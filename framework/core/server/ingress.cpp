@@ -64,8 +64,9 @@ ingress::ingress(const runtime::node_context& shared, net::event_loop& loop, con
 
 // --- Connection lifecycle ------------------------------------------------------------------------------
 
-void ingress::start(std::function<void()> wake) {
-  local_requests_->open(std::move(wake));
+void ingress::start(std::function<void()> wake) { local_requests_->open(std::move(wake)); }
+
+void ingress::start_accepting() {
   for (const auto& listener : listeners_) listener->start();
 }
 

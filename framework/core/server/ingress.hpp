@@ -65,11 +65,12 @@ class ingress final : public net::connection::owner {
           connection_registry& registry, const service_table& services, request_dispatcher& dispatcher,
           collaborators callbacks);
 
-  /// Makes this ingress accept the node's connections. Call it before `start`.
+  /// Makes this ingress accept the node's connections. Call it before `start_accepting`.
   void listen(net::owned_fd listen_socket);
-  /// Starts accepting connections. `wake` may be called from any thread, and must schedule a call to
-  /// `read_local`.
+  /// Starts receiving this node's own requests. `wake` may be called from any thread, and must schedule a
+  /// call to `read_local`.
   void start(std::function<void()> wake);
+  void start_accepting();
   void stop_accepting();
   /// Closes all connections and listeners, and the inbox for local requests.
   void close(const std::string& reason);

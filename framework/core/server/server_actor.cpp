@@ -4,8 +4,15 @@
 #include <utility>
 
 #include "runtime/clock.hpp"
+#include "server/messages.hpp"
 
 namespace troupe::server {
+
+namespace {
+
+[[maybe_unused]] const bool has_server_types = caf_adapter::register_types<caf::id_block::troupe_server>();
+
+}  // namespace
 
 server_actor::server_actor(const runtime::node_context& shared, net::event_loop& loop,
                            const server::options& options, connection_registry& registry, node_usage& usage,
@@ -13,7 +20,7 @@ server_actor::server_actor(const runtime::node_context& shared, net::event_loop&
     : runtime::pinned_actor("server"),
       loop_(loop),
       timer_(std::make_unique<net::timer>(loop_, [this] { on_timer(); })),
-      supervisor_(shared, loop, make_poster(),
+      supervisor_(shared, loop,
                   {.on_health_changed = std::move(callbacks.on_health_changed),
                    .on_instance_exited = [this] { on_stopped_ ? check_services_stopped() : arm_timer(); }}),
       dispatcher_(shared, loop, options, usage,
@@ -24,6 +31,34 @@ server_actor::server_actor(const runtime::node_context& shared, net::event_loop&
       on_periodic_check_(std::move(callbacks.on_periodic_check)),
       stuck_timeout_(options.stuck_timeout),
       last_check_(runtime::now()) {}
+
+caf::behavior server_actor::make_behavior(caf::event_based_actor& self) {
+  const auto own = runtime::behavior_of(
+      self,  //
+      [this](messages::start_accepting&) { ingress_.start_accepting(); },
+      [this](messages::set_joining& message) { dispatcher_.set_joining(message.is_joining); },
+      [this](messages::use_ingress& message) { message.action(ingress_); },
+      [this](messages::drain& message, runtime::responder<messages::drain> respond) {
+        drain(message.reason, message.timeout, std::move(respond));
+      },
+      [this](messages::close_connections&) {
+        ingress_.stop_accepting();
+        ingress_.close("the node is stopping");
+      },
+      [this](messages::stop_services&, runtime::responder<messages::stop_services> respond) {
+        stop_services([respond] { respond({}); });
+      },
+      [this](messages::stop&) { stop(); },  //
+      [this](messages::inspect&) { return inspect(); },
+      [this](messages::enable_request_log& message) {
+        dispatcher_.output().recent_requests = std::make_unique<request_log>(message.export_signal);
+      },
+      [this](messages::read_request_log& message) {
+        const auto& log = dispatcher_.output().recent_requests;
+        return log != nullptr ? log->since(message.since, message.max_count) : std::vector<served_request>();
+      });
+  return caf::message_handler(own.as_behavior_impl()).or_else(supervisor_.make_behavior(self));
+}
 
 void server_actor::begin() {
   dispatcher_.open(make_direct_waker(loop_), [this] { check_drained(); });
@@ -67,16 +102,15 @@ void server_actor::arm_timer() {
 
 // --- Shutdown ------------------------------------------------------------------------------------------
 
-void server_actor::drain(std::string reason, duration timeout, std::function<void(std::size_t)> on_drained) {
-  post([this, reason = std::move(reason), timeout, on_drained = std::move(on_drained)]() mutable {
-    const auto drain_deadline = runtime::now() + timeout;
-    dispatcher_.drain(drain_deadline);
-    ingress_.send_go_away(reason);
-    loop_.flush();
-    on_drained_ = std::move(on_drained);
-    deadlines_.set(deadline::end_drain, drain_deadline);
-    arm_timer();
-  });
+void server_actor::drain(const std::string& reason, duration timeout,
+                         std::function<void(std::size_t)> on_drained) {
+  const auto drain_deadline = runtime::now() + timeout;
+  dispatcher_.drain(drain_deadline);
+  ingress_.send_go_away(reason);
+  loop_.flush();
+  on_drained_ = std::move(on_drained);
+  deadlines_.set(deadline::end_drain, drain_deadline);
+  arm_timer();
 }
 
 void server_actor::check_drained() {
@@ -92,16 +126,14 @@ void server_actor::check_drained() {
 }
 
 void server_actor::stop_services(std::function<void()> on_stopped) {
-  post([this, on_stopped = std::move(on_stopped)]() mutable {
-    on_stopped_ = std::move(on_stopped);
-    on_drained_ = nullptr;
-    deadlines_.clear(deadline::end_drain);
-    dispatcher_.drain(never);
-    dispatcher_.deliver_due(never);
-    ingress_.stop_accepting();
-    supervisor_.stop();
-    check_services_stopped();
-  });
+  on_stopped_ = std::move(on_stopped);
+  on_drained_ = nullptr;
+  deadlines_.clear(deadline::end_drain);
+  dispatcher_.drain(never);
+  dispatcher_.deliver_due(never);
+  ingress_.stop_accepting();
+  supervisor_.stop();
+  check_services_stopped();
 }
 
 void server_actor::check_services_stopped() {
@@ -109,34 +141,22 @@ void server_actor::check_services_stopped() {
 }
 
 void server_actor::stop() {
-  post([this] {
-    run_batch();  // Send the responses from the services that have just stopped.
-    dispatcher_.close();
-    ingress_.close("the node is stopping");
-    supervisor_.remove_all();
-    timer_->stop();
-    loop_.dispose(std::move(timer_));
-    quit();
-  });
+  run_batch();  // Send the responses from the services that have just stopped.
+  dispatcher_.close();
+  ingress_.close("the node is stopping");
+  supervisor_.remove_all();
+  timer_->stop();
+  loop_.dispose(std::move(timer_));
+  quit();
 }
 
 // --- Introspection -------------------------------------------------------------------------------------
 
-void server_actor::read_request_log(std::uint64_t since, std::size_t max_count,
-                                    std::function<void(std::vector<served_request>)> on_result) {
-  post([this, since, max_count, on_result = std::move(on_result)] {
-    const auto& log = dispatcher_.output().recent_requests;
-    on_result(log != nullptr ? log->since(since, max_count) : std::vector<served_request>());
-  });
-}
-
-void server_actor::inspect(std::function<void(report)> on_result) {
-  post([this, on_result = std::move(on_result)] {
-    report snapshot{.traffic = loop_.total_traffic()};
-    supervisor_.collect_stats(snapshot.services, runtime::now());
-    ingress_.collect_stats(snapshot.connections, snapshot.counters);
-    on_result(std::move(snapshot));
-  });
+server_actor::report server_actor::inspect() {
+  report snapshot{.traffic = loop_.total_traffic()};
+  supervisor_.collect_stats(snapshot.services, runtime::now());
+  ingress_.collect_stats(snapshot.connections, snapshot.counters);
+  return snapshot;
 }
 
 }  // namespace troupe::server

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <troupe/time.hpp>
@@ -46,29 +47,16 @@ class server_actor final : public runtime::pinned_actor {
   server_actor(const runtime::node_context& shared, net::event_loop& loop, const server::options& options,
                connection_registry& registry, node_usage& usage, collaborators callbacks);
 
-  // Once the actor has started, only the commands that are posted to it may use its components.
-  supervisor& services() { return supervisor_; }
-  request_dispatcher& dispatcher() { return dispatcher_; }
-  ingress& connections() { return ingress_; }
+  /// Gives this actor the node's listening socket. Call it before starting the actor.
+  void listen(net::owned_fd socket) { ingress_.listen(std::move(socket)); }
 
-  // The functions below are thread-safe. Those that start an operation post it to this actor, and their
-  // callbacks run on the event loop.
+  // The functions below are thread-safe.
 
   std::size_t loop_index() const { return loop_.index(); }
   /// The inbox into which this loop's router puts requests for this node.
   const std::shared_ptr<runtime::inbox<wire::frame>>& local_requests() const {
     return ingress_.local_requests();
   }
-  /// Starts a graceful shutdown: rejects new requests and notifies every connected peer. Calls `on_drained`
-  /// once nothing is in flight and all responses have been written, or after `timeout`. `on_drained` receives
-  /// the number of unfinished requests and streams, plus the number of connections with unsent output.
-  void drain(std::string reason, duration timeout, std::function<void(std::size_t)> on_drained);
-  /// Rejects new connections and requests, and stops the services that this loop supervises.
-  void stop_services(std::function<void()> on_stopped);
-  /// Closes all connections and terminates this actor.
-  /// REQUIRES: `stop_services` has completed on all loops.
-  void stop();
-
   /// Returns the time after which the event loop is considered stuck. A healthy loop keeps moving this time
   /// forward. The function reads an atomic, so it works even while the loop is blocked.
   time_point stuck_at() const;
@@ -79,14 +67,9 @@ class server_actor final : public runtime::pinned_actor {
     runtime::counters counters;
     net::event_loop::traffic traffic;  // Includes outbound connections.
   };
-  /// Passes a snapshot of all services, inbound connections and counters to `on_result`.
-  void inspect(std::function<void(report)> on_result);
-  /// Passes `on_result` up to `max_count` logged requests whose sequence number is above `since`, oldest
-  /// first. The list is empty unless `server_group::enable_request_log` has been called.
-  void read_request_log(std::uint64_t since, std::size_t max_count,
-                        std::function<void(std::vector<served_request>)> on_result);
 
  protected:
+  caf::behavior make_behavior(caf::event_based_actor& self) override;
   void begin() override;
   void run_batch() override;
 
@@ -96,8 +79,12 @@ class server_actor final : public runtime::pinned_actor {
 
   void on_timer();
   void arm_timer();
+  void drain(const std::string& reason, duration timeout, std::function<void(std::size_t)> on_drained);
   void check_drained();
+  void stop_services(std::function<void()> on_stopped);
   void check_services_stopped();
+  void stop();
+  report inspect();
 
   net::event_loop& loop_;
   std::unique_ptr<net::timer> timer_;

@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <numeric>
+#include <span>
 #include <utility>
 
-#include "runtime/gather.hpp"
+#include "server/messages.hpp"
 
 namespace troupe::server {
 
@@ -26,7 +27,7 @@ server_group::server_group(const runtime::node_context& shared, const server::op
                 usage_.memory),
       health_listener_(std::move(callbacks.on_health_changed)) {
   callbacks.membership.post_to_loop = [this](std::size_t loop, std::function<void(ingress&)> action) {
-    post_to(loop, [action = std::move(action)](server_actor& actor) { action(actor.connections()); });
+    runtime::send(addresses_[loop], messages::use_ingress{std::move(action)});
   };
   const std::function<void(time_point)> check_node = [this](time_point now) {
     registry_.prune();
@@ -38,12 +39,24 @@ server_group::server_group(const runtime::node_context& shared, const server::op
         server_actor::collaborators{callbacks.membership, callbacks.send_local,
                                     std::bind_front(&server_group::on_health_changed, this, loop),
                                     loop == 0 ? check_node : nullptr}));
-  actors_.front()->connections().listen(std::move(listen_socket));
+  actors_.front()->listen(std::move(listen_socket));
 }
 
 void server_group::start() {
-  for (const auto& actor : actors_) engine_.start(actor, engine_.loop(actor->loop_index()));
+  for (const auto& actor : actors_) {
+    engine_.start(actor, engine_.loop(actor->loop_index()));
+    addresses_.push_back(actor->address());
+  }
 }
+
+template <class Message>
+void server_group::send_to_all(const Message& message) {
+  for (const auto& address : addresses_) runtime::send(address, message);
+}
+
+void server_group::start_accepting() { send_to_all(messages::start_accepting{}); }
+
+void server_group::set_joining(bool is_joining) { send_to_all(messages::set_joining{is_joining}); }
 
 // --- Services ------------------------------------------------------------------------------------------
 
@@ -62,21 +75,16 @@ std::vector<std::shared_ptr<hosted_service>> server_group::make_records(const se
 void server_group::host(const service_spec& spec, std::function<void(result<void>)> on_ready) {
   if (!reserve_name(spec.name)) return on_ready(duplicate_service_error(spec.name));
   const auto records = make_records(spec);
-  // All loops learn of the service first, so that they treat its requests alike while it starts.
-  const auto count_down =
-      runtime::make_countdown(actors_.size(), [this, records, on_ready = std::move(on_ready)] {
-        post_to(0, [this, records, on_ready](server_actor& actor) {
-          actor.services().host(records.front(),
-                                std::bind_front(&server_group::finish_hosting, this, records, on_ready));
-        });
-      });
   const std::lock_guard lock(rate_limit_mutex_);
   configured_limits_[spec.name] = {spec.config.rate_limit, spec.config.rate_limit_burst};
   const auto limiter = make_rate_limiter(effective_rate_limit(spec.name));
   for (const auto& record : records) record->admission.set_rate_limiter(limiter);
-  post_to_all([records, count_down](server_actor& actor) {
-    actor.services().attach(records[actor.loop_index()]);
-    count_down();
+  // All loops learn of the service first, so that they treat its requests alike while it starts.
+  std::vector<messages::attach> attachments;
+  for (const auto& record : records) attachments.push_back({record});
+  runtime::request_each(addresses_, attachments, [this, records, on_ready](const auto&) {
+    runtime::request(addresses_.front(), messages::host{records.front()},
+                     std::bind_front(&server_group::finish_hosting, this, records, on_ready));
   });
 }
 
@@ -89,36 +97,29 @@ void server_group::finish_hosting(const std::vector<std::shared_ptr<hosted_servi
                                   const std::function<void(result<void>)>& on_ready,
                                   const result<void>& started) {
   if (!started) {
-    post_to_all([records](server_actor& actor) { actor.services().detach(records[actor.loop_index()]); });
+    for (std::size_t loop = 0; loop < records.size(); ++loop)
+      runtime::send(addresses_[loop], messages::detach{records[loop]});
     const std::scoped_lock lock(rate_limit_mutex_, health_mutex_);
     configured_limits_.erase(records.front()->spec.name);
     health_by_loop_.erase(records.front()->spec.name);
   }
   if (!started || records.back() == records.front()) return on_ready(started);
-  const auto count_down = runtime::make_countdown(actors_.size() - 1, [on_ready] { on_ready({}); });
+  std::vector<messages::host> others;
+  for (const auto& record : std::span(records).subspan(1)) others.push_back({record});
   // These fail only if the node is stopping, which also stops the first instance.
-  for (std::size_t loop = 1; loop < actors_.size(); ++loop)
-    post_to(loop, [record = records[loop], count_down](server_actor& actor) {
-      actor.services().host(record, [count_down](const result<void>&) { count_down(); });
-    });
+  runtime::request_each({addresses_.begin() + 1, addresses_.end()}, others,
+                        [on_ready](const auto&) { on_ready({}); });
 }
 
 void server_group::set_methods(const service_spec& spec, std::function<void()> on_applied) {
-  const auto count_down = runtime::make_countdown(actors_.size(), std::move(on_applied));
-  post_to_all([spec, count_down](server_actor& actor) {
-    actor.services().update(spec.name, [&](hosted_service& record) { record.set_methods(spec); });
-    count_down();
-  });
+  if (!on_applied) return send_to_all(messages::set_methods{spec});
+  runtime::request_all(addresses_, messages::set_methods{spec}, [on_applied](const auto&) { on_applied(); });
 }
 
 void server_group::set_fault(const std::string& service, admission::injected_fault fault,
                              std::function<void(result<void>)> on_applied) {
-  runtime::gather<result<void>>(
-      actors_,
-      [&](server_actor& actor, auto respond) {
-        actor.post([=, &actor] { respond(actor.services().set_fault(service, fault)); });
-      },
-      [on_applied = std::move(on_applied)](const auto& results) { on_applied(results.front()); });
+  runtime::request_all(addresses_, messages::set_fault{service, fault},
+                       [on_applied](const auto& results) { on_applied(results.front()); });
 }
 
 void server_group::on_health_changed(std::size_t loop, const std::string& service,
@@ -177,11 +178,7 @@ void server_group::set_traffic_policies(std::shared_ptr<const rpc::traffic_polic
   policies_ = std::move(policies);
   for (const auto& [service, previous_limit] : previous_limits) {
     const auto limit = effective_rate_limit(service);
-    if (limit == previous_limit) continue;
-    post_to_all([name = service, limiter = make_rate_limiter(limit)](server_actor& actor) {
-      actor.services().update(name,
-                              [&](hosted_service& record) { record.admission.set_rate_limiter(limiter); });
-    });
+    if (limit != previous_limit) send_to_all(messages::set_rate_limiter{service, make_rate_limiter(limit)});
   }
 }
 
@@ -195,30 +192,22 @@ std::optional<server_group::rate_limit> server_group::configured_rate_limit(cons
 
 void server_group::drain(const std::string& reason, duration timeout,
                          std::function<void(std::size_t)> on_drained) {
-  runtime::gather<std::size_t>(
-      actors_, [&](server_actor& actor, auto respond) { actor.drain(reason, timeout, respond); },
-      [on_drained = std::move(on_drained)](const auto& unfinished) {
-        on_drained(std::reduce(unfinished.begin(), unfinished.end()));
-      });
+  runtime::request_all(addresses_, messages::drain{reason, timeout}, [on_drained](const auto& unfinished) {
+    on_drained(std::reduce(unfinished.begin(), unfinished.end()));
+  });
 }
 
 void server_group::wind_down(time_point until, const std::shared_ptr<void>& pending) {
-  post_to_all([until, pending](server_actor& actor) { actor.services().wind_down(until, pending); });
+  send_to_all(messages::wind_down{until, pending});
 }
 
-void server_group::close_connections() {
-  post_to_all([](server_actor& actor) {
-    actor.connections().stop_accepting();
-    actor.connections().close("the node is stopping");
-  });
-}
+void server_group::close_connections() { send_to_all(messages::close_connections{}); }
 
 void server_group::stop() {
   // A stopping service returns its requests to all loops, so the actors must outlive all services.
-  const auto count_down = runtime::make_countdown(actors_.size(), [actors = actors_] {
-    for (const auto& actor : actors) actor->stop();
+  runtime::request_all(addresses_, messages::stop_services{}, [addresses = addresses_](const auto&) {
+    for (const auto& address : addresses) runtime::send(address, messages::stop{});
   });
-  for (const auto& actor : actors_) actor->stop_services(count_down);
   for (const auto& actor : actors_) actor->wait_for_exit();
 }
 
@@ -231,13 +220,19 @@ time_point server_group::stuck_at() const {
 }
 
 void server_group::inspect(std::function<void(std::vector<server_actor::report>)> on_result) {
-  runtime::gather<server_actor::report>(actors_, std::mem_fn(&server_actor::inspect), std::move(on_result));
+  runtime::request_all(addresses_, messages::inspect{}, std::move(on_result));
 }
 
 void server_group::enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
-  post_to_all([export_signal](server_actor& actor) {
-    actor.dispatcher().output().recent_requests = std::make_unique<request_log>(export_signal);
-  });
+  send_to_all(messages::enable_request_log{export_signal});
+}
+
+void server_group::read_request_logs(
+    const std::vector<std::uint64_t>& since, std::size_t max_count,
+    std::function<void(std::vector<std::vector<served_request>>)> on_result) {
+  std::vector<messages::read_request_log> requests;
+  for (const auto position : since) requests.push_back({position, max_count});
+  runtime::request_each(addresses_, requests, std::move(on_result));
 }
 
 }  // namespace troupe::server

@@ -1,5 +1,5 @@
-// The RPC server of a node, which consists of one `server_actor` for each event loop. The group passes each
-// command to all of them, and merges their results.
+// The RPC server of a node, which consists of one `server_actor` for each event loop. The group sends each
+// message to all of them, and merges their responses.
 #pragma once
 
 #include <cstddef>
@@ -17,8 +17,8 @@
 
 namespace troupe::server {
 
-/// Thread-safe. Callbacks run on any of the event loops. `server_actor` documents the functions of the same
-/// name.
+/// Thread-safe. Callbacks run on any of the event loops. They are destroyed instead if the actors have
+/// exited.
 class server_group {
  public:
   struct collaborators {
@@ -35,16 +35,16 @@ class server_group {
 
   /// Starts the actors. They must then be stopped before this object is destroyed.
   void start();
+  /// Starts accepting connections, from which on the `membership` callbacks are called.
+  void start_accepting();
   const std::vector<std::shared_ptr<server_actor>>& actors() const { return actors_; }
 
   /// See `supervisor::host`.
   void host(const service_spec& spec, std::function<void(result<void>)> on_ready);
   /// Gives the hosted service `spec.name` the methods in `spec.authorizer` and `spec.formats`.
-  void set_methods(const service_spec& spec, std::function<void()> on_applied);
+  void set_methods(const service_spec& spec, std::function<void()> on_applied = {});
   /// See `request_dispatcher::set_joining`.
-  void set_joining(bool is_joining) {
-    post_to_all([is_joining](server_actor& actor) { actor.dispatcher().set_joining(is_joining); });
-  }
+  void set_joining(bool is_joining);
   /// See `supervisor::set_fault`.
   void set_fault(const std::string& service, admission::injected_fault fault,
                  std::function<void(result<void>)> on_applied);
@@ -62,6 +62,9 @@ class server_group {
   /// Returns the limit in the options of `service`, or nullopt if this node does not host the service.
   std::optional<rate_limit> configured_rate_limit(const std::string& service);
 
+  /// Starts a graceful shutdown: rejects new requests and notifies every connected peer. Calls `on_drained`
+  /// once nothing is in flight and all responses have been written, or after `timeout`. `on_drained` receives
+  /// the number of unfinished requests and streams, plus the number of connections with unsent output.
   void drain(const std::string& reason, duration timeout, std::function<void(std::size_t)> on_drained);
   /// Ends the background work of all services and runs their stop hooks, by `until`. Each instance holds a
   /// copy of `pending` until it is done.
@@ -77,16 +80,14 @@ class server_group {
   void inspect(std::function<void(std::vector<server_actor::report>)> on_result);
   /// Starts recording requests for trace export.
   void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal);
+  /// Passes, for each event loop, up to `max_count` recorded requests whose sequence number is above that
+  /// loop's entry of `since`, oldest first.
+  void read_request_logs(const std::vector<std::uint64_t>& since, std::size_t max_count,
+                         std::function<void(std::vector<std::vector<served_request>>)> on_result);
 
  private:
-  using command = std::function<void(server_actor&)>;
-
-  void post_to(std::size_t loop, command action) {
-    actors_[loop]->post(std::bind_front(std::move(action), std::ref(*actors_[loop])));
-  }
-  void post_to_all(const command& action) {
-    for (std::size_t loop = 0; loop < actors_.size(); ++loop) post_to(loop, action);
-  }
+  template <class Message>
+  void send_to_all(const Message& message);
   /// Returns the service's record for each loop. They are all the same unless it has `placement::per_loop`.
   std::vector<std::shared_ptr<hosted_service>> make_records(const service_spec& spec) const;
   /// REQUIRES: `rate_limit_mutex_` is held.
@@ -108,6 +109,7 @@ class server_group {
   node_usage usage_;
   connection_registry registry_;
   std::vector<std::shared_ptr<server_actor>> actors_;
+  std::vector<runtime::actor_address> addresses_;  // those of `actors_`, once they have started
 
   // Guards the next two members. It is held while the actors are notified of a service or a limit, so that
   // they all receive the changes in order.

@@ -6,6 +6,7 @@
 
 #include "base/os/thread.hpp"
 #include "runtime/clock.hpp"
+#include "server/messages.hpp"
 
 namespace troupe::server {
 
@@ -30,9 +31,44 @@ error duplicate_service_error(const std::string& name) {
           "this node already hosts a service named " + name + "; service names must be unique within a node"};
 }
 
-supervisor::supervisor(const runtime::node_context& shared, net::event_loop& loop, runtime::poster post,
-                       collaborators callbacks)
-    : shared_(shared), loop_(loop), post_(std::move(post)), callbacks_(std::move(callbacks)) {}
+supervisor::supervisor(const runtime::node_context& shared, net::event_loop& loop, collaborators callbacks)
+    : shared_(shared), loop_(loop), callbacks_(std::move(callbacks)) {}
+
+caf::behavior supervisor::make_behavior(caf::event_based_actor& self) {
+  self_ = &self;
+  runtime::set_down_handler(self, [this](const caf::actor_addr& exited, const std::string& failure) {
+    for (auto& [key, service] : services_)
+      for (auto& instance : service->instances)
+        if (instance.actor && instance.actor->address().get().weak == exited)
+          return on_instance_exited(*service, instance, failure);
+  });
+  return runtime::behavior_of(
+      self,
+      [this](messages::attach& message) {
+        reachable_.emplace(wire::service_key_of(message.service->spec.name), message.service);
+      },
+      [this](messages::detach& message) {
+        std::erase_if(reachable_, [&](const auto& entry) { return entry.second == message.service; });
+      },
+      [this](messages::host& message, runtime::responder<messages::host> respond) {
+        host(message.service, std::move(respond));
+      },
+      [this](messages::set_methods& message) {
+        update(message.spec.name, [&](hosted_service& record) { record.set_methods(message.spec); });
+      },
+      [this](messages::set_rate_limiter& message) {
+        update(message.service,
+               [&](hosted_service& record) { record.admission.set_rate_limiter(message.limiter); });
+      },
+      [this](messages::set_fault& message) { return set_fault(message.service, message.fault); },
+      [this](messages::wind_down& message) { wind_down(message.deadline, message.pending); },
+      [this](messages::instance_started& message) {
+        on_instance_started(*message.service, *message.instance, message.handler);
+      },
+      [this](messages::readiness_changed& message) {
+        on_readiness_changed(*message.service, *message.instance, std::move(message.status));
+      });
+}
 
 // --- Starting ------------------------------------------------------------------------------------------
 
@@ -43,7 +79,7 @@ void supervisor::host(const std::shared_ptr<hosted_service>& service,
   const auto key = wire::service_key_of(spec.name);
   if (services_.contains(key)) return on_ready(duplicate_service_error(spec.name));
   service->on_ready = std::move(on_ready);
-  attach(service);
+  reachable_.emplace(key, service);
   auto& hosted = *services_.emplace(key, service).first->second;
   if (hosted.spec.has_start_hook)
     for (auto& instance : hosted.instances) instance.status = {ready_state::starting};
@@ -76,22 +112,19 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
     instance.actor = std::move(actor);
     if (service.admission.phase == phase::down) service.admission.phase = phase::serving;
   }
-  const auto on_exited = [this, post = post_, &service, &instance](const std::string& failure) {
-    post([this, &service, &instance, failure] { on_instance_exited(service, instance, failure); });
-  };
-  if (executor == nullptr) return shared_.engine.start_on_pool(instance.actor, *queue, on_exited);
-  shared_.engine.start(instance.actor, *executor, on_exited);
+  if (executor == nullptr) return shared_.engine.start_on_pool(instance.actor, *queue, self_);
+  shared_.engine.start(instance.actor, *executor, self_);
 }
 
 service_actor::handler_factory supervisor::make_factory(hosted_service& service, service_instance& instance) {
   const auto index = static_cast<std::size_t>(&instance - service.instances.data());
-  // The service outlives these commands, because they are posted before the instance's exit is.
   // The factory is copied, so that instances do not share the arguments of their constructor.
-  return [this, post = post_, factory = service.spec.make_handler, index, &service, &instance] {
+  return [parent = runtime::address_of(self_->address()), factory = service.spec.make_handler, index,
+          &service, &instance] {
     auto handler = factory(index);
-    post([&, constructed = handler.get()] { on_instance_started(service, instance, constructed); });
-    const auto on_readiness = [&, post](const readiness_status& status) {
-      post([&, status] { on_readiness_changed(service, instance, status); });
+    runtime::send(parent, messages::instance_started{&service, &instance, handler.get()});
+    const auto on_readiness = [&, parent](const readiness_status& status) {
+      runtime::send(parent, messages::readiness_changed{&service, &instance, status});
     };
     handler->begin({service.spec.has_start_hook, service.spec.config.start_timeout, on_readiness,
                     &service.shared_state.load_metrics});

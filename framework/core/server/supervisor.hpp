@@ -4,8 +4,9 @@
 // service are down, its requests are rejected unexecuted. A service whose first construction fails is removed
 // instead of restarted.
 //
-// Each event loop has its own supervisor, which is used only on that loop. The first one supervises all
-// services, except for the instances that services with `placement::per_loop` have on the other loops.
+// Each event loop has its own supervisor, whose behavior is part of that loop's server actor. They share a
+// mailbox so that a change to a service cannot be overtaken by a later message to the server. The first one
+// supervises all services, except for the instances that `placement::per_loop` puts on the other loops.
 #pragma once
 
 #include <functional>
@@ -38,28 +39,19 @@ class supervisor {
     std::function<void()> on_instance_exited;
   };
 
-  /// `post` must run its commands on the actor that owns this object.
-  supervisor(const runtime::node_context& shared, net::event_loop& loop, runtime::poster post,
-             collaborators callbacks);
+  supervisor(const runtime::node_context& shared, net::event_loop& loop, collaborators callbacks);
+
+  /// Returns the handlers of the supervisor's messages. `self` owns this object, and monitors the services.
+  caf::behavior make_behavior(caf::event_based_actor& self);
 
   /// The services to which this loop delivers requests.
   const service_table& services() const { return reachable_; }
-  /// Adds `service` to `services()` without supervising it, unless its name is taken.
-  void attach(const std::shared_ptr<hosted_service>& service) {
-    reachable_.emplace(wire::service_key_of(service->spec.name), service);
-  }
-  /// Undoes `attach`. REQUIRES: the service has never started.
-  void detach(const std::shared_ptr<hosted_service>& service) {
-    std::erase_if(reachable_, [&](const auto& entry) { return entry.second == service; });
-  }
 
   /// Starts a service, and calls `on_ready` once its first instance has been constructed. Fails if a service
   /// with this name is already hosted, if its constructor throws, or if the node is stopping. On any loop but
   /// the first, the service is already running elsewhere, so an instance whose constructor throws is
   /// restarted instead.
   void host(const std::shared_ptr<hosted_service>& service, std::function<void(result<void>)> on_ready);
-  /// Calls `change` with the locked record of `service`. Returns false if the service is not hosted.
-  bool update(std::string_view service, const std::function<void(hosted_service&)>& change);
   /// Sets the injected fault of `service`. Fails with `NOT_FOUND` if the service is not hosted.
   result<void> set_fault(std::string_view service, const admission::injected_fault& fault);
 
@@ -72,8 +64,6 @@ class supervisor {
   /// the rate limit has delayed.
   void check_health(time_point now, duration threshold);
 
-  /// Ends all restarts, and calls `request_handler::wind_down` for each running instance.
-  void wind_down(time_point deadline, const std::shared_ptr<void>& pending);
   /// Asks the actors of all services to exit. `on_instance_exited` is called later for each of them.
   void stop();
   bool have_all_exited() const;
@@ -87,6 +77,10 @@ class supervisor {
   void collect_stats(std::vector<service_report>& services, time_point now) const;
 
  private:
+  /// Calls `change` with the locked record of `service`. Returns false if the service is not hosted.
+  bool update(std::string_view service, const std::function<void(hosted_service&)>& change);
+  /// Ends all restarts, and calls `request_handler::wind_down` for each running instance.
+  void wind_down(time_point deadline, const std::shared_ptr<void>& pending);
   service_actor::handler_factory make_factory(hosted_service& service, service_instance& instance);
   /// Returns the service's name for the log, with the loop's index if each loop has its own instance.
   std::string log_name(const hosted_service& service) const;
@@ -106,7 +100,7 @@ class supervisor {
 
   const runtime::node_context& shared_;
   net::event_loop& loop_;
-  runtime::poster post_;
+  caf::event_based_actor* self_ = nullptr;
   collaborators callbacks_;
   service_table services_;  // Those of `reachable_` that this object supervises.
   service_table reachable_;

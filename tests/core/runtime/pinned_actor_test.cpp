@@ -94,16 +94,6 @@ TEST_CASE("an actor that keeps waking itself does not starve the event loop") {
   CHECK(eventually([&] { return actor->has_timer_fired(); }));
 }
 
-TEST_CASE("an exception stops only its actor, and is reported to the exit listener") {
-  actor_runtime engine;
-  const auto actor = std::make_shared<pinned_actor>();
-  std::string reported;
-  engine.start(actor, engine.pool(), [&](const std::string& failure) { reported = failure; });
-  actor->post([] { throw std::runtime_error("a bug"); });
-  actor->wait_for_exit();
-  CHECK(reported == "a bug");
-}
-
 TEST_CASE("an actor that was woken inside a wake_batch runs when the batch ends") {
   actor_runtime engine;
   const auto actor = engine.spawn<pinned_actor>(engine.loop());

@@ -13,5 +13,5 @@ troupe_add_test(server
     request_list_test.cpp
     pending_handshakes_test.cpp
     supervisor_test.cpp
-  LINKS troupe_server spdlog::spdlog
+  LINKS troupe_server CAF::core spdlog::spdlog
   SECONDS 120)

@@ -75,6 +75,7 @@ class ingress_fixture {
                                  .on_sync_closed = [this](connection_id) { ++syncs_aborted; }});
       server_ingress->listen(std::move(sockets->tcp));
       server_ingress->start([this] { ++local_wakes; });
+      server_ingress->start_accepting();
     });
   }
   ~ingress_fixture() {

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <caf/behavior.hpp>
 #include <doctest/doctest.h>
 
 #include "core/net/loop_fixture.hpp"
@@ -30,11 +31,13 @@ constexpr auto echo_name = "test.Echo";
 class host_actor final : public runtime::pinned_actor {
  public:
   explicit host_actor(const runtime::node_context& shared)
-      : services(shared, shared.engine.loop(), make_poster(),
-                 {.on_instance_exited = [this] { ++exit_count; }}) {}
+      : services(shared, shared.engine.loop(), {.on_instance_exited = [this] { ++exit_count; }}) {}
 
   supervisor services;
   int exit_count = 0;
+
+ private:
+  caf::behavior make_behavior(caf::event_based_actor& self) override { return services.make_behavior(self); }
 };
 
 struct idle_handler final : request_handler {
@@ -45,20 +48,10 @@ struct idle_handler final : request_handler {
 
 class supervisor_fixture {
  public:
-  /// Runs `function` inside the actor that owns the supervisor, waits for it, and returns its result.
+  /// Runs `function` on the loop of the actor that owns the supervisor, and returns its result.
   template <class Function>
   auto run_on_host(Function function) {
-    using value = decltype(function());
-    std::promise<value> done;
-    host.post([&] {
-      if constexpr (std::is_void_v<value>) {
-        function();
-        done.set_value();
-      } else {
-        done.set_value(function());
-      }
-    });
-    return done.get_future().get();
+    return io.on_loop(function);
   }
   ~supervisor_fixture() {
     run_on_host([&] { services().stop(); });

@@ -18,6 +18,7 @@
 #include <troupe/detail/caf_adapter.hpp>
 
 #include "base/os/thread.hpp"
+#include "runtime/caf/executor_actor.hpp"
 
 namespace troupe::runtime {
 
@@ -50,56 +51,6 @@ void require_threads(std::size_t count) {
     throw os::thread_error("worker pool", cause);
   }
 }
-
-/// The wake-up message. It has one of CAF's own types, so Troupe needs no range of type IDs.
-using wake_up = caf::tick_atom;
-
-/// The CAF actor behind `actor_system::spawn`.
-class executor_actor final : public caf_adapter::bound_actor {
- public:
-  executor_actor(caf::actor_config& config, os::executor* executor, std::function<next_step()> on_wake_up,
-                 std::shared_ptr<void> lifetime)
-      : bound_actor(config, [this](caf::resumable& job) { schedule_job(job); }),
-        lifetime_(std::move(lifetime)),
-        executor_(*executor),
-        on_wake_up_(std::move(on_wake_up)),
-        self_(caf::actor_cast<caf::actor>(this)) {}
-
- private:
-  caf::behavior make_behavior() override {
-    return {[this](wake_up) {
-      const auto step = on_wake_up_();
-      if (step == next_step::yield) must_wake_again_ = true;
-      if (step != next_step::exit) return;
-      on_wake_up_ = nullptr;
-      self_ = nullptr;
-      quit();
-    }};
-  }
-
-  void schedule_job(caf::resumable& job) {
-    if (&job != this) return caf_adapter::schedule(home_system(), job);
-    executor_.post([this] { run(); });
-  }
-
-  /// Uses the reference that CAF has passed to `schedule_job`.
-  void run() {
-    constexpr std::size_t max_messages = 2;  // With 1, CAF would not check whether the mailbox is empty.
-    os::ensure_signal_stack();               // CAF starts the threads of the pool.
-    const auto result = resume(&unit(), max_messages);
-    // If this message were sent from the handler, the actor would process it immediately instead of yielding.
-    if (must_wake_again_.exchange(false)) caf_adapter::send(caf::actor_cast<caf::actor>(this), wake_up{});
-    if (result == resume_later) return schedule_job(*this);
-    intrusive_ptr_release(ctrl());
-  }
-
-  const std::shared_ptr<void> lifetime_;
-  os::executor& executor_;
-  std::function<next_step()> on_wake_up_;
-  caf::actor self_;  // Keeps the actor alive until it exits.
-  /// Atomic because another thread may already be running the actor again when `run` reads it.
-  std::atomic<bool> must_wake_again_{false};
-};
 
 }  // namespace
 
@@ -168,14 +119,14 @@ void actor_system::post(std::function<void()> job) {
   caf_adapter::schedule(*system_, *new caf_adapter::function_job(std::move(guarded_job)));
 }
 
-std::function<void()> actor_system::spawn(os::executor& target, std::function<next_step()> on_wake_up,
-                                          std::shared_ptr<void> lifetime) {
+actor_address actor_system::spawn(os::executor& target, std::shared_ptr<actor_state> state,
+                                  std::function<next_step()> on_wake_up, std::shared_ptr<void> lifetime,
+                                  caf::event_based_actor* monitor) {
   const caf::actor actor =
-      system_->spawn<executor_actor>(&target, std::move(on_wake_up), std::move(lifetime));
+      system_->spawn<executor_actor>(&target, std::move(lifetime), std::move(state), std::move(on_wake_up));
   detach_current_thread();
-  return [address = actor.address()] {
-    if (const auto receiver = caf::actor_cast<caf::actor>(address)) caf_adapter::send(receiver, wake_up{});
-  };
+  if (monitor != nullptr) caf_adapter::monitor(*monitor, actor);
+  return address_of(actor.address());
 }
 
 caf::actor_system& actor_system::share() {

@@ -6,6 +6,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
+#include <utility>
 
 #include <troupe/time.hpp>
 
@@ -14,6 +17,8 @@
 namespace caf {
 class actor_system;
 class actor_system_config;
+class behavior;
+class event_based_actor;
 }  // namespace caf
 
 namespace troupe::runtime {
@@ -25,6 +30,50 @@ enum class next_step : std::uint8_t {
   wait,   // Wait for the next wake-up.
   yield,  // Let the executor's other jobs run, and then run again.
   exit,
+};
+
+/// A weak reference to a CAF actor that `actor_system::spawn` has created. runtime/caf/messages.hpp sends
+/// messages to it. Thread-safe. It may outlive the actor and its system.
+class actor_address {
+ public:
+  struct impl;
+
+  actor_address() = default;
+  explicit actor_address(std::shared_ptr<const impl> address) : impl_(std::move(address)) {}
+
+  /// Sends a wake-up message, unless the actor has exited.
+  void wake() const;
+  /// REQUIRES: this object was not default-constructed.
+  const impl& get() const;
+
+ private:
+  std::shared_ptr<const impl> impl_;
+};
+
+/// The state of a CAF actor that `actor_system::spawn` creates. That actor calls the virtual functions.
+class actor_state {
+ public:
+  actor_state(const actor_state&) = delete;
+  actor_state& operator=(const actor_state&) = delete;
+  virtual ~actor_state() = default;
+
+ protected:
+  explicit actor_state(const char* critical_component) : critical_component_(critical_component) {}
+
+  /// Returns the handlers of the actor's control messages; see `runtime::behavior_of`. By default it has
+  /// none.
+  virtual caf::behavior make_behavior(caf::event_based_actor& self);
+  /// Runs after each control message.
+  virtual void on_message_handled() = 0;
+  /// Runs once when the actor exits, before the actors that monitor it are notified.
+  virtual void finish() = 0;
+
+  const char* const critical_component_;  // see `pinned_actor`
+  /// Set once the actor must exit: to the message of the exception that stopped it, or to an empty string.
+  std::optional<std::string> exit_reason_;
+
+ private:
+  friend class executor_actor;
 };
 
 /// As an executor, it runs jobs on CAF's thread pool. Thread-safe.
@@ -43,11 +92,12 @@ class actor_system final : public os::executor {
   void post(std::function<void()> job) override;
 
   /// Spawns a CAF actor that always runs on `target`, and calls `on_wake_up` for each wake-up message.
-  /// Returns a thread-safe function that sends such a message, and that does nothing once the actor has
-  /// exited. The actor holds `on_wake_up` until it exits, and `lifetime` until no thread uses it any more.
-  /// `on_wake_up` must not throw.
-  std::function<void()> spawn(os::executor& target, std::function<next_step()> on_wake_up,
-                              std::shared_ptr<void> lifetime);
+  /// The actor holds `state` and `on_wake_up` until it exits, and `lifetime` until no thread uses it any
+  /// more. `on_wake_up` must not throw. If `monitor` is not null, it gets a down message when the actor has
+  /// exited.
+  actor_address spawn(os::executor& target, std::shared_ptr<actor_state> state,
+                      std::function<next_step()> on_wake_up, std::shared_ptr<void> lifetime,
+                      caf::event_based_actor* monitor);
 
   /// Returns the system for the application's own actors, and tracks the actors that are spawned from now on.
   caf::actor_system& share();

@@ -17,6 +17,13 @@
 #include <caf/resumable.hpp>
 #include <caf/sec.hpp>
 #include <caf/send.hpp>
+#include <caf/type_id.hpp>
+
+#include <troupe/detail/sanitizers.hpp>
+
+#if TROUPE_HAS_TSAN
+#include <sanitizer/tsan_interface.h>
+#endif
 
 /// The version of CAF, as major * 10000 + minor * 100 + patch. Use it instead of `CAF_VERSION`, which CAF 1.x
 /// defines as an octal number.
@@ -43,7 +50,33 @@
 #include <caf/init_global_meta_objects.hpp>
 #endif
 
+/// Adds a type that never leaves its process to a block of CAF's type IDs.
+#define TROUPE_CAF_ADD_LOCAL_TYPE(block, type) \
+  CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)          \
+  CAF_ADD_TYPE_ID(block, (type))
+
 namespace troupe::caf_adapter {
+
+// --- Message types -------------------------------------------------------------------------------------
+
+/// The first type ID of each of Troupe's blocks. Troupe reserves the IDs from 4000 to 4199.
+enum first_type_id : caf::type_id_t {
+  runtime_types = 4000,
+  router_types = 4010,
+  server_types = 4040,
+  gossip_types = 4100,
+  public_types = 4150,
+};
+
+/// Registers a block of type IDs, if this version requires it. No actor system may be running, so initialize
+/// a global variable with the result.
+template <class Block>
+bool register_types() {
+#if TROUPE_CAF_VERSION >= 1800
+  caf::init_global_meta_objects<Block>();
+#endif
+  return true;
+}
 
 // --- Messages and errors -------------------------------------------------------------------------------
 
@@ -71,12 +104,11 @@ auto request(caf::event_based_actor& self, const Handle& receiver, Values&&... v
 // from the monitored actor, so each one would use memory for as long as that actor lives.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-/// Calls `on_exit` in `self` when `target` has exited. An actor can monitor only one target in this way.
-inline void monitor(caf::event_based_actor& self, const caf::actor& target,
-                    std::function<void(const caf::error& reason)> on_exit) {
-  self.set_down_handler([on_exit = std::move(on_exit)](caf::down_msg& down) { on_exit(down.reason); });
-  self.monitor(target);
+/// Sets the function that receives the down message of each actor that `self` monitors.
+inline void set_down_handler(caf::event_based_actor& self, std::function<void(caf::down_msg&)> on_down) {
+  self.set_down_handler(std::move(on_down));
 }
+inline void monitor(caf::event_based_actor& self, const caf::actor& target) { self.monitor(target); }
 inline void demonitor(caf::event_based_actor& self, const caf::actor_addr& target) { self.demonitor(target); }
 #pragma GCC diagnostic pop
 
@@ -139,7 +171,17 @@ class bound_actor : public caf::event_based_actor {
 
   using event_based_actor::enqueue;
   enqueue_result enqueue(caf::mailbox_element_ptr message, scheduling_context*) final {
+#if TROUPE_HAS_TSAN
+    __tsan_release(this);
+#endif
     return scheduled_actor::enqueue(std::move(message), &unit_);
+  }
+  /// Call this before reading a message. It tells ThreadSanitizer about the ordering that CAF's mailbox
+  /// provides, which it cannot see if CAF is not instrumented.
+  void acquire_messages() {
+#if TROUPE_HAS_TSAN
+    __tsan_acquire(this);
+#endif
   }
   void launch(scheduling_context*, bool, bool hide) final { scheduled_actor::launch(&unit_, false, hide); }
 
