@@ -14,7 +14,6 @@
 #include "router/calls/attempt_format.hpp"
 #include "runtime/batch_signal.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/gather.hpp"
 
 namespace troupe {
 
@@ -186,18 +185,11 @@ telemetry::span_batch make_batch(const managed_node& node, const telemetry::span
 
 void collect_spans(managed_node& node, telemetry::span_position since,
                    std::function<void(telemetry::span_writer)> on_ready) {
-  const auto loop_count = node.router().actors().size();
+  const auto loop_count = node.shared->engine.loop_count();
   since.calls.resize(loop_count);
   since.requests.resize(loop_count);
-  const auto read_calls = [since](router::router_actor& actor, auto respond) {
-    actor.list_calls(
-        [after = since.calls[actor.loop_index()]](const router::recent_calls& history) {
-          return history.since(after, max_batch_size);
-        },
-        respond);
-  };
-  runtime::gather<std::vector<router::recent_call>>(
-      node.router().actors(), read_calls, [&node, since, on_ready = std::move(on_ready)](auto call_lists) {
+  node.router().read_calls(
+      since.calls, max_batch_size, [&node, since, on_ready = std::move(on_ready)](auto call_lists) {
         const auto calls = std::make_shared<decltype(call_lists)>(std::move(call_lists));
         node.server().read_request_logs(since.requests, max_batch_size,
                                         [&node, since, on_ready, calls](auto requests) {

@@ -13,6 +13,7 @@
 
 #include "router/calls/attempt_format.hpp"
 #include "router/incoming_stream.hpp"
+#include "router/messages.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/rate_limited_logger.hpp"
 #include "wire/call.hpp"
@@ -23,6 +24,8 @@
 namespace troupe::router {
 
 namespace {
+
+[[maybe_unused]] const bool has_router_types = caf_adapter::register_types<caf::id_block::troupe_router>();
 
 std::string summarize_attempt(std::span<const attempt_record> history, std::size_t attempt,
                               rpc::idempotency idempotency) {
@@ -88,7 +91,7 @@ std::optional<std::string> catch_exception(const auto& user_code) {
 /// exception is logged and a random replica is picked.
 class guarded_policy final : public balancing::policy {
  public:
-  guarded_policy(std::unique_ptr<balancing::policy> custom_policy, const runtime::node_context& context)
+  guarded_policy(std::shared_ptr<balancing::policy> custom_policy, const runtime::node_context& context)
       : custom_policy_(std::move(custom_policy)),
         context_(context),
         error_log_(context.log, "load-balancing policy " + std::string(custom_policy_->name())) {}
@@ -111,7 +114,7 @@ class guarded_policy final : public balancing::policy {
   bool uses_load_reports() const override { return custom_policy_->uses_load_reports(); }
 
  private:
-  std::unique_ptr<balancing::policy> custom_policy_;
+  std::shared_ptr<balancing::policy> custom_policy_;
   const runtime::node_context& context_;
   mutable runtime::rate_limited_logger error_log_;
 };
@@ -174,6 +177,30 @@ open_streams::router_hooks router_actor::make_stream_hooks() {
         return target ? target->max_message_size : node_context_.connection_limits.frames.max_message_size;
       },
       .self = node_context_.self};
+}
+
+caf::behavior router_actor::make_behavior(caf::event_based_actor& self) {
+  return runtime::behavior_of(
+      self,  //
+      [this](messages::apply_changes&) { apply_node_changes(); },
+      [this](messages::set_policy& message) {
+        return core_.services().set_policy(
+            message.service, std::make_unique<guarded_policy>(std::move(message.policy), node_context_),
+            message.weights);
+      },
+      [this](messages::explain& message) { return explain(message); },
+      [this](messages::find_call& message) {
+        const auto* const call = core_.recent().find(message.id);
+        return call != nullptr ? std::optional(*call) : std::nullopt;
+      },
+      [this](messages::list_calls& message) {
+        std::vector<recent_call> calls;
+        for (const auto* call : message.selector(core_.recent())) calls.push_back(*call);
+        return calls;
+      },
+      [this](messages::open_tap& message) { core_.open_tap(message.filter, runtime::now()); },
+      [this](messages::get_stats&) { return stats(); },  //
+      [this](messages::stop&) { stop(); });
 }
 
 void router_actor::begin() {
@@ -404,10 +431,10 @@ void router_actor::resume_stream(call_ptr call, duration delay) {
 }
 
 void router_actor::run_at(time_point due, std::function<void()> work) {
-  loop_.post_at(due, [this, post = make_poster(), work = std::move(work)] {
-    post([this, work] {
-      if (timer_) work();
-    });
+  loop_.post_at(due, [this, running = std::weak_ptr(running_token_), work = std::move(work)] {
+    if (running.expired()) return;
+    work();
+    run_batch();
   });
 }
 
@@ -513,15 +540,13 @@ void router_actor::deliver_to_caller(call_ptr call) {
 
 void router_actor::attach_to_node(std::shared_ptr<runtime::inbox<wire::frame>> requests,
                                   std::function<void(std::vector<identity>)> on_peers_alive) {
-  post([this, requests = std::move(requests), on_peers_alive = std::move(on_peers_alive)] {
-    local_requests_ = requests;
-    connections_.set_liveness_callback(on_peers_alive);
-  });
+  local_requests_ = std::move(requests);
+  connections_.set_liveness_callback(std::move(on_peers_alive));
 }
 
 void router_actor::update_nodes(std::vector<node_change> changes) {
   for (auto& change : changes) node_changes_.post(std::move(change));
-  post([this] { apply_node_changes(); });
+  runtime::send(address(), messages::apply_changes{});
 }
 
 void router_actor::apply_node_changes() {
@@ -560,31 +585,30 @@ void router_actor::on_batch_end() {
 }
 
 void router_actor::stop() {
-  post([this] {
-    run_batch();
-    // Make `run_actions` do nothing from now on, because all calls are about to fail.
-    running_actions_ = true;
-    for (auto& call : calls_) {
-      if (!call) continue;
-      call->fail(
-          build_call_error(*call, {code::cancelled, "this node is stopping"}, rpc::retry_advice::may_retry));
-      core_.cancel(call->id, runtime::now(), actions_);  // The core must not refer to a completed call.
-      complete_call(std::exchange(call, nullptr));
-    }
-    for (auto& pending : inbox_.close()) {
-      if (auto* delivery = std::get_if<channel_impl::delivery>(&pending))
-        deliver_to_caller(std::move(delivery->call));
-      auto* call = std::get_if<call_ptr>(&pending);
-      if (call == nullptr) continue;
-      (*call)->fail(node_stopped_error(**call));
-      complete_call(std::move(*call));
-    }
-    streams_.fail_all("this node is stopping");
-    connections_.close_all("the node is stopping");
-    timer_->stop();
-    loop_.dispose(std::move(timer_));
-    quit();
-  });
+  run_batch();
+  // Make `run_actions` do nothing from now on, because all calls are about to fail.
+  running_actions_ = true;
+  for (auto& call : calls_) {
+    if (!call) continue;
+    call->fail(
+        build_call_error(*call, {code::cancelled, "this node is stopping"}, rpc::retry_advice::may_retry));
+    core_.cancel(call->id, runtime::now(), actions_);  // The core must not refer to a completed call.
+    complete_call(std::exchange(call, nullptr));
+  }
+  for (auto& pending : inbox_.close()) {
+    if (auto* delivery = std::get_if<channel_impl::delivery>(&pending))
+      deliver_to_caller(std::move(delivery->call));
+    auto* call = std::get_if<call_ptr>(&pending);
+    if (call == nullptr) continue;
+    (*call)->fail(node_stopped_error(**call));
+    complete_call(std::move(*call));
+  }
+  streams_.fail_all("this node is stopping");
+  connections_.close_all("the node is stopping");
+  running_token_ = nullptr;
+  timer_->stop();
+  loop_.dispose(std::move(timer_));
+  quit();
 }
 
 // --- Events of the connection pool ---------------------------------------------------------------------
@@ -729,19 +753,15 @@ router_actor::stats_snapshot router_actor::stats() const {
   return snapshot;
 }
 
-void router_actor::list_calls(call_selector selector,
-                              std::function<void(std::vector<recent_call>)> on_result) {
-  post([this, selector = std::move(selector), on_result = std::move(on_result)] {
-    std::vector<recent_call> calls;
-    for (const auto* call : selector(core_.recent())) calls.push_back(*call);
-    on_result(std::move(calls));
-  });
-}
-
-result<void> router_actor::set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy,
-                                      const std::vector<weight_setting>& weights) {
-  return core_.services().set_policy(
-      service, std::make_unique<guarded_policy>(std::move(policy), node_context_), weights);
+result<router_actor::service_view> router_actor::explain(const messages::explain& request) {
+  const auto ref = core_.services().find(request.service);
+  if (!ref)
+    return error{code::not_found, "unknown service '" + request.service +
+                                      "': no known node hosts it, and this node has never called it"};
+  service_view view{.times = core_.services().method_latencies(*ref)};
+  view.method = request.method.value_or(view.times.empty() ? method_id() : view.times.front().method);
+  view.replicas = core_.explain(*ref, runtime::now(), view.method, request.key, request.declared_policy);
+  return view;
 }
 
 }  // namespace troupe::router

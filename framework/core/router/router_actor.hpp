@@ -31,20 +31,20 @@
 
 namespace troupe::router {
 
+namespace messages {
+struct explain;
+}
+
 class router_actor final : public runtime::pinned_actor, private connection_pool::listener {
  public:
   router_actor(const runtime::node_context& context, net::event_loop& loop, const router::options& options,
                std::shared_ptr<channel_impl> call_channel, retry::budget_factory make_budget);
 
-  // The public functions are thread-safe unless noted otherwise. They take effect asynchronously, and their
-  // callbacks run on the event loop.
-
   /// Calls to this node's own services bypass the network through `requests`. `on_peers_alive` periodically
-  /// receives the peers that have recently sent data. Must be called once, before the first call is
-  /// submitted.
+  /// receives the peers that have recently sent data. Call it before starting the actor.
   void attach_to_node(std::shared_ptr<runtime::inbox<wire::frame>> requests,
                       std::function<void(std::vector<identity>)> on_peers_alive);
-  /// Also makes the router read the traffic policies from its channel, if they have changed.
+  /// Also makes the router read the traffic policies from its channel, if they have changed. Thread-safe.
   void update_nodes(std::vector<node_change> changes);
   std::size_t loop_index() const { return loop_.index(); }
 
@@ -55,24 +55,14 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   };
   /// Selects the recent calls that `list_calls` copies. Runs on the event loop.
   using call_selector = std::function<std::vector<const recent_call*>(const recent_calls&)>;
-  void list_calls(call_selector selector, std::function<void(std::vector<recent_call>)> on_result);
-
-  /// Fails all calls, closes all connections and stops the actor.
-  void stop();
-
-  // Only the actor itself may call the following functions.
-
   struct stats_snapshot {
     std::vector<service_snapshot> services;
     std::vector<runtime::connection_stats> connections;
     runtime::counters counters;
   };
-  stats_snapshot stats() const;
-  router_core& core() { return core_; }
-  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy,
-                          const std::vector<weight_setting>& weights);
 
  protected:
+  caf::behavior make_behavior(caf::event_based_actor& self) override;
   void begin() override;
   void run_batch() override;
 
@@ -139,6 +129,9 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   call_error build_call_error(const outgoing_call& call, error cause, rpc::retry_advice advice);
   void apply_node_changes();
   void on_timer();
+  void stop();
+  stats_snapshot stats() const;
+  result<service_view> explain(const messages::explain& request);
 
   const runtime::node_context& node_context_;
   net::event_loop& loop_;
@@ -164,6 +157,7 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   std::uint64_t wall_seconds_ = runtime::wall_seconds();  // as of the latest batch of calls
   std::uint64_t random_counter_ = 0;  // hashed to generate trace ids and random load-shedding priorities
   bool running_actions_ = false;
+  std::shared_ptr<void> running_token_ = std::make_shared<int>();  // null after `stop`; see `run_at`
   std::vector<channel_impl::item> inbox_batch_;
 };
 

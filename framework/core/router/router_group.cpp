@@ -5,8 +5,8 @@
 #include <map>
 #include <utility>
 
+#include "router/messages.hpp"
 #include "router/shared_budgets.hpp"
-#include "runtime/gather.hpp"
 
 namespace troupe::router {
 
@@ -44,15 +44,6 @@ view_result merge_views(std::vector<view_result> views) {
   return std::move(busiest);
 }
 
-/// Runs `query` on each of `actors`, and passes the results to `on_all`.
-template <class Result>
-void query_routers(const std::vector<std::shared_ptr<router_actor>>& actors, auto query, auto on_all) {
-  const auto start = [&](router_actor& actor, auto respond) {
-    actor.post([&actor, query, respond] { respond(query(actor)); });
-  };
-  runtime::gather<Result>(actors, start, std::move(on_all));
-}
-
 }  // namespace
 
 router_group::router_group(const runtime::node_context& context, const options& settings)
@@ -67,11 +58,14 @@ router_group::router_group(const runtime::node_context& context, const options& 
 }
 
 void router_group::start() {
-  for (const auto& actor : actors_) context_.engine.start(actor, context_.engine.loop(actor->loop_index()));
+  for (const auto& actor : actors_) {
+    context_.engine.start(actor, context_.engine.loop(actor->loop_index()));
+    addresses_.push_back(actor->address());
+  }
 }
 
 void router_group::stop() {
-  for (const auto& actor : actors_) actor->stop();
+  for (const auto& address : addresses_) runtime::send(address, messages::stop{});
   for (const auto& actor : actors_) actor->wait_for_exit();
 }
 
@@ -89,19 +83,8 @@ void router_group::set_traffic_policies(std::shared_ptr<const rpc::traffic_polic
 void router_group::explain(const std::string& service, std::optional<method_id> method,
                            std::optional<std::uint64_t> key, const std::string& declared_policy,
                            std::function<void(view_result)> on_result) {
-  const auto describe_service = [=](router_actor& actor) -> view_result {
-    const auto ref = actor.core().services().find(service);
-    if (!ref)
-      return error{code::not_found, "unknown service '" + service +
-                                        "': no known node hosts it, and this node has never called it"};
-    router_actor::service_view view{.times = actor.core().services().method_latencies(*ref)};
-    view.method = method ? *method : view.times.empty() ? method_id() : view.times.front().method;
-    view.replicas = actor.core().explain(*ref, runtime::now(), view.method, key, declared_policy);
-    return view;
-  };
-  query_routers<view_result>(actors_, describe_service, [on_result = std::move(on_result)](auto views) {
-    on_result(merge_views(std::move(views)));
-  });
+  runtime::request_all(addresses_, messages::explain{service, method, key, declared_policy},
+                       [on_result](auto views) { on_result(merge_views(std::move(views))); });
 }
 
 void router_group::find_call(const std::string& name, std::function<void(result<recent_call>)> on_result) {
@@ -112,9 +95,9 @@ void router_group::find_call(const std::string& name, std::function<void(result<
               "'" + name + "' is not a valid call id; use the id from the 'call:' line of an error"});
   if (parsed->caller != caller_tag(context_.self))
     return on_result(error{code::not_found, "call " + name + " was not made by node " + context_.name});
-  auto& actor = *actors_[router_core::router_of(parsed->call) % actors_.size()];
-  actor.post([this, &actor, name, id = parsed->call, on_result = std::move(on_result)] {
-    if (const auto* call = actor.core().recent().find(id)) return on_result(*call);
+  const auto& address = addresses_[router_core::router_of(parsed->call) % addresses_.size()];
+  runtime::request(address, messages::find_call{parsed->call}, [this, name, on_result](auto call) {
+    if (call) return on_result(*std::move(call));
     on_result(error{code::not_found,
                     "node " + context_.name + " has no record of call " + name +
                         "; the call may still be running, or newer calls may have evicted its record. Only "
@@ -124,26 +107,30 @@ void router_group::find_call(const std::string& name, std::function<void(result<
 
 void router_group::list_calls(const router_actor::call_selector& selector,
                               std::function<void(std::vector<recent_call>)> on_result) {
-  runtime::gather<std::vector<recent_call>>(
-      actors_, [&](router_actor& actor, auto respond) { actor.list_calls(selector, respond); },
-      [on_result = std::move(on_result)](auto lists) {
-        std::vector<recent_call> calls;
-        for (auto& list : lists) std::ranges::move(list, std::back_inserter(calls));
-        std::ranges::sort(calls, {}, [](const recent_call& call) {
-          return std::pair(call.started + call.elapsed, call.sequence);
-        });
-        on_result(std::move(calls));
-      });
+  runtime::request_all(addresses_, messages::list_calls{selector}, [on_result](auto lists) {
+    std::vector<recent_call> calls;
+    for (auto& list : lists) std::ranges::move(list, std::back_inserter(calls));
+    std::ranges::sort(calls, {}, [](const recent_call& call) {
+      return std::pair(call.started + call.elapsed, call.sequence);
+    });
+    on_result(std::move(calls));
+  });
+}
+
+void router_group::read_calls(const std::vector<std::uint64_t>& since, std::size_t max_count,
+                              std::function<void(std::vector<std::vector<recent_call>>)> on_result) {
+  std::vector<messages::list_calls> requests;
+  for (const auto position : since)
+    requests.push_back({[=](const recent_calls& history) { return history.since(position, max_count); }});
+  runtime::request_each(addresses_, requests, std::move(on_result));
 }
 
 void router_group::open_tap(const tap& filter) {
-  for (const auto& actor : actors_)
-    actor->post([&target = *actor, filter] { target.core().open_tap(filter, runtime::now()); });
+  for (const auto& address : addresses_) runtime::send(address, messages::open_tap{filter});
 }
 
 void router_group::collect_stats(std::function<void(std::vector<router_actor::stats_snapshot>)> on_result) {
-  query_routers<router_actor::stats_snapshot>(actors_, std::mem_fn(&router_actor::stats),
-                                              std::move(on_result));
+  runtime::request_all(addresses_, messages::get_stats{}, std::move(on_result));
 }
 
 // --- Runtime configuration -----------------------------------------------------------------------------
@@ -151,17 +138,14 @@ void router_group::collect_stats(std::function<void(std::vector<router_actor::st
 void router_group::set_policy(const std::string& service, const balancing::policy_factory& make_policy,
                               const std::vector<weight_setting>& weights,
                               std::function<void(result<void>)> on_applied) {
-  const auto policies = std::make_shared<std::vector<std::unique_ptr<balancing::policy>>>();
-  while (policies->size() < actors_.size())
-    if (!make_policy || !policies->emplace_back(make_policy()))
+  std::vector<messages::set_policy> requests;
+  while (requests.size() < actors_.size())
+    if (!make_policy || !requests.emplace_back(messages::set_policy{service, make_policy(), weights}).policy)
       return on_applied(error{
           code::invalid_argument,
           "set_policy needs a function that returns a new policy, but the function or its result is null"});
-  const auto install = [=](router_actor& actor) {
-    return actor.set_policy(service, std::move((*policies)[actor.loop_index()]), weights);
-  };
   const std::lock_guard lock(command_mutex_);
-  query_routers<result<void>>(actors_, install, [on_applied = std::move(on_applied)](const auto& results) {
+  runtime::request_each(addresses_, std::move(requests), [on_applied](const auto& results) {
     on_applied(results.front());  // All routers have the same result.
   });
 }

@@ -1,5 +1,5 @@
-// The routers of a node: one `router_actor` for each event loop. The group passes each command to all of
-// them, and merges their results so that they describe the node.
+// The routers of a node: one `router_actor` for each event loop. The group sends each message to all of
+// them, and merges their responses so that they describe the node.
 //
 // The routers share their retry budgets. Each has its own connections, replica statistics and outlier
 // detection, as the worker threads of a proxy have their own connection pools.
@@ -18,7 +18,8 @@
 
 namespace troupe::router {
 
-/// Thread-safe. Callbacks run on any of the event loops, or at once if an argument is invalid.
+/// Thread-safe. Callbacks run on any of the event loops, or at once if an argument is invalid. They are
+/// destroyed instead if the actors have exited.
 class router_group {
  public:
   router_group(const runtime::node_context& context, const options& settings);
@@ -49,6 +50,10 @@ class router_group {
   /// Applies `selector` to each router, and reports all selected calls in the order in which they ended.
   void list_calls(const router_actor::call_selector& selector,
                   std::function<void(std::vector<recent_call>)> on_result);
+  /// Passes, for each event loop, up to `max_count` recorded calls whose sequence number is above that loop's
+  /// entry of `since`, oldest first.
+  void read_calls(const std::vector<std::uint64_t>& since, std::size_t max_count,
+                  std::function<void(std::vector<std::vector<recent_call>>)> on_result);
   /// Starts recording the calls that match `filter`, for inspection with `list_calls`.
   void open_tap(const tap& filter);
   /// Reports one snapshot for each event loop.
@@ -62,6 +67,7 @@ class router_group {
   const runtime::node_context& context_;
   std::shared_ptr<channel_impl> channel_;
   std::vector<std::shared_ptr<router_actor>> actors_;
+  std::vector<runtime::actor_address> addresses_;  // those of `actors_`, once they have started
   std::mutex command_mutex_;  // Makes all routers receive concurrent commands in the same order.
 };
 
