@@ -75,14 +75,14 @@ gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_opt
       loop_(shared.engine.loop()),
       cluster_name_(shared.cluster),
       cluster_hash_(cluster_hash(shared.cluster)),
-      keyring_(shared, options, make_poster()),
+      keyring_(shared, options),
       encryption_(keyring_.encryption()),
       swim_(swim_options(options), shared.self, shared.name, shared.address, mix(shared.self.epoch().value),
             runtime::now(), options.value),
       subscriber_(std::in_place, options.protocol.max_members, shared.seed_for(loop_)),
       inbound_(swim_, encryption_, cluster_hash_),
       outbound_(shared, swim_, actions_, encryption_, cluster_hash_, *this),
-      seeds_(options.seeds, options.resolve, make_poster(),
+      seeds_(options.seeds, options.resolve,
              [this](const seed_list::resolution& outcome) { on_seeds_resolved(outcome); }) {
   if (options_.role == node_role::member)
     socket_ = std::make_unique<net::datagram_socket>(
@@ -107,10 +107,10 @@ void gossip_actor::begin() {
   if (options_.role == node_role::member && !seeds_.empty())
     deadlines_.set(deadline::forget_rejection, runtime::now() + rejection_lifetime);
   if (!seeds_.empty())
-    seeds_.resolve();
+    resolve_seeds();
   else if (options_.role == node_role::member)
     join_cluster();
-  flush_actions();
+  publish_version_label();
 }
 
 void gossip_actor::run_batch() {
@@ -225,19 +225,13 @@ void gossip_actor::flush_actions() {
   arm_timer();
 }
 
-void gossip_actor::on_sync_message(std::uint64_t stream_id, const std::optional<principal>& peer,
-                                   std::vector<std::byte> message, inbound_streams::responder respond) {
-  post([this, stream_id, peer, message = std::move(message), respond = std::move(respond)] {
-    if (options_.role == node_role::observer)
-      return respond({}, "node " + shared_.name +
-                             " is an observer (it only makes calls); use a cluster member as the seed");
-    inbound_.on_message(stream_id, peer, message, respond, runtime::now(), actions_);
-    flush_actions();
-  });
-}
-
-void gossip_actor::on_sync_closed(std::uint64_t stream_id) {
-  post([this, stream_id] { inbound_.on_closed(stream_id); });
+void gossip_actor::receive_sync(std::uint64_t stream_id, const std::optional<principal>& peer,
+                                const std::vector<std::byte>& message,
+                                const inbound_streams::responder& respond) {
+  if (options_.role == node_role::observer)
+    return respond({}, "node " + shared_.name +
+                           " is an observer (it only makes calls); use a cluster member as the seed");
+  inbound_.on_message(stream_id, peer, message, respond, runtime::now(), actions_);
 }
 
 void gossip_actor::on_sync_settled(const endpoint& peer, bool has_peer_joined) {
@@ -338,15 +332,12 @@ void gossip_actor::on_ping_result(identity peer, bool is_acked) {
   }
 }
 
-void gossip_actor::check_address(identity target, std::function<void(bool)> on_result) {
-  post([this, target, on_result = std::move(on_result)] {
-    const auto found = swim_.find(target.node);
-    if (!found) return on_result(false);
-    const bool is_in_flight = address_checks_.contains(target);
-    address_checks_.emplace(target, on_result);
-    if (!is_in_flight) outbound_.start_address_check(target, found->address);
-    flush_actions();
-  });
+void gossip_actor::start_address_check(identity target, std::function<void(bool)> on_result) {
+  const auto found = swim_.find(target.node);
+  if (!found) return on_result(false);
+  const bool is_in_flight = address_checks_.contains(target);
+  address_checks_.emplace(target, std::move(on_result));
+  if (!is_in_flight) outbound_.start_address_check(target, found->address);
 }
 
 void gossip_actor::on_address_checked(identity peer, bool is_acked) {
@@ -377,13 +368,6 @@ void gossip_actor::fail(error reason) {
   if (!fatal_error_) callbacks_.on_fatal_error(fatal_error_.emplace(std::move(reason)).message);
 }
 
-void gossip_actor::join(std::vector<std::string> seeds) {
-  post([this, seeds = std::move(seeds)] {
-    seeds_.add(seeds);
-    seeds_.resolve();
-  });
-}
-
 /// Handles the result of a periodic lookup of the seed nodes, whose addresses change as nodes come and go.
 void gossip_actor::on_seeds_resolved(const seed_list::resolution& outcome) {
   const auto now = runtime::now();
@@ -402,30 +386,23 @@ void gossip_actor::on_seeds_resolved(const seed_list::resolution& outcome) {
   flush_actions();
 }
 
-void gossip_actor::set_mode(mode new_mode) {
-  post([this, new_mode] {
-    if (options_.role == node_role::observer) return;
-    swim_.set_mode(new_mode, runtime::now(), actions_);
-    ready_log_pending_ = new_mode == mode::ready;
-  });
+void gossip_actor::apply_mode(mode new_mode) {
+  if (options_.role == node_role::observer) return;
+  swim_.set_mode(new_mode, runtime::now(), actions_);
+  ready_log_pending_ = new_mode == mode::ready;
 }
 
-void gossip_actor::report_alive(std::vector<identity> peers) {
-  post([this, peers = std::move(peers)] {
-    const auto now = runtime::now();
-    const auto alive_until = now + shared_.keepalive.interval + shared_.keepalive.timeout;
-    for (const auto& peer : peers)
-      subscriber_ ? subscriber_->view().keep_alive_until(peer, alive_until) : swim_.record_contact(peer, now);
-  });
+void gossip_actor::record_alive(const std::vector<identity>& peers) {
+  const auto now = runtime::now();
+  const auto alive_until = now + shared_.keepalive.interval + shared_.keepalive.timeout;
+  for (const auto& peer : peers)
+    subscriber_ ? subscriber_->view().keep_alive_until(peer, alive_until) : swim_.record_contact(peer, now);
 }
 
-void gossip_actor::leave(std::function<void()> on_left) {
-  post([this, on_left = std::move(on_left)]() mutable {
-    if (options_.role == node_role::observer) return on_left();
-    on_left_ = std::move(on_left);
-    swim_.leave(runtime::now(), actions_);
-    flush_actions();
-  });
+void gossip_actor::start_leaving(std::function<void()> on_left) {
+  if (options_.role == node_role::observer) return on_left();
+  on_left_ = std::move(on_left);
+  swim_.leave(runtime::now(), actions_);
 }
 
 std::vector<member> gossip_actor::apply_filter(std::vector<member> members) const {
@@ -473,7 +450,7 @@ void gossip_actor::on_timer() {
   outbound_.tick(now);
   if (deadlines_.is_due(deadline::check_lag, now)) check_loop_lag(now);
   encryption_.expire_keys(runtime::wall_seconds());
-  if (next_resolve(seeds_, options_) <= now) seeds_.resolve();
+  if (next_resolve(seeds_, options_) <= now) resolve_seeds();
   if (deadlines_.take_if_due(deadline::join_cluster, now) && name_check_ == name_check::fetching)
     join_cluster();
   if (deadlines_.take_if_due(deadline::retry_seeds, now) && awaits_seeds_) {
@@ -510,42 +487,23 @@ void gossip_actor::arm_timer() {
 
 // --- Registration --------------------------------------------------------------------------------------
 
-void gossip_actor::publish(std::vector<service_entry> services) {
-  post([this, services = std::move(services)]() mutable {
-    if (options_.role != node_role::member) return;
-    swim_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
-  });
+void gossip_actor::publish_version_label() {
+  if (options_.role != node_role::member || options_.version_label.empty()) return;
+  auto updated = swim_.own_registration();
+  updated.version_label = options_.version_label;
+  swim_.publish(std::move(updated), runtime::now(), actions_);
 }
 
-void gossip_actor::set_version_label(std::string label) {
-  post([this, label = std::move(label)] {
-    if (options_.role != node_role::member) return;
-    auto updated = swim_.own_registration();
-    updated.version_label = label;
-    swim_.publish(std::move(updated), runtime::now(), actions_);
-  });
-}
-
-void gossip_actor::change_value(std::function<result<void>()> change,
-                                std::function<void(result<void>)> on_done) {
-  post([this, change = std::move(change), on_done = std::move(on_done)] {
-    if (options_.role == node_role::observer || !has_joined() || !is_live(swim_.self().state))
-      return on_done(error{code::unavailable,
-                           "node " + shared_.name + " is not a member of a cluster now; use another node"});
-    auto status = change();
-    if (status) swim_.share_value(runtime::now(), actions_);
-    flush_actions();
-    on_done(std::move(status));
-  });
+result<void> gossip_actor::apply_value_change(const std::function<result<void>()>& change) {
+  if (options_.role == node_role::observer || !has_joined() || !is_live(swim_.self().state))
+    return error{code::unavailable,
+                 "node " + shared_.name + " is not a member of a cluster now; use another node"};
+  auto status = change();
+  if (status) swim_.share_value(runtime::now(), actions_);
+  return status;
 }
 
 // --- Administration ------------------------------------------------------------------------------------
-
-void gossip_actor::history(std::uint64_t after, std::function<void(event_page)> on_result) {
-  post([this, after, on_result = std::move(on_result)] {
-    on_result({history_.events_after(after), history_.last_number()});
-  });
-}
 
 metric_list gossip_actor::collect_counters() const {
   using enum metric_kind;
@@ -585,53 +543,37 @@ metric_list gossip_actor::collect_counters() const {
   return rows;
 }
 
-void gossip_actor::inspect(std::function<void(report)> on_result) {
-  post([this, on_result = std::move(on_result)] {
-    report status;
-    if (options_.role == node_role::observer)
-      for (const auto& [id, entry] : subscriber_->view().members()) status.members.push_back(entry);
-    else
-      swim_.for_each([&](const member& entry) { status.members.push_back(entry); });
-    std::sort(status.members.begin(), status.members.end(),
-              [](const auto& a, const auto& b) { return a.id.node < b.id.node; });
-    status.members = apply_filter(std::move(status.members));
-    status.joined = has_joined();
-    status.awaits_full_list = runtime::now() < awaits_full_list_until_;
-    status.isolated = swim_.is_isolated();
-    status.cluster = cluster_name_;
-    status.seed_failures = seeds_.failures();
-    if (!status.joined)
-      status.join_error = fatal_error_            ? fatal_error_
-                          : swim_.address_error() ? swim_.address_error()
-                          : seeds_.join_error()   ? seeds_.join_error()
-                                                  : rejection_;
-    recent_loop_lags_.for_each([&](duration lag) { status.loop_lag = std::max(status.loop_lag, lag); });
-    status.counters = collect_counters();
-    on_result(std::move(status));
-  });
+gossip_actor::report gossip_actor::make_report() {
+  report status;
+  if (options_.role == node_role::observer)
+    for (const auto& [id, entry] : subscriber_->view().members()) status.members.push_back(entry);
+  else
+    swim_.for_each([&](const member& entry) { status.members.push_back(entry); });
+  std::sort(status.members.begin(), status.members.end(),
+            [](const auto& a, const auto& b) { return a.id.node < b.id.node; });
+  status.members = apply_filter(std::move(status.members));
+  status.joined = has_joined();
+  status.awaits_full_list = runtime::now() < awaits_full_list_until_;
+  status.isolated = swim_.is_isolated();
+  status.cluster = cluster_name_;
+  status.seed_failures = seeds_.failures();
+  if (!status.joined)
+    status.join_error = fatal_error_            ? fatal_error_
+                        : swim_.address_error() ? swim_.address_error()
+                        : seeds_.join_error()   ? seeds_.join_error()
+                                                : rejection_;
+  recent_loop_lags_.for_each([&](duration lag) { status.loop_lag = std::max(status.loop_lag, lag); });
+  status.counters = collect_counters();
+  return status;
 }
 
-void gossip_actor::run_keyring_command(std::vector<std::byte> command,
-                                       std::function<void(result<std::string>)> on_result) {
-  post([this, command = std::move(command), on_result = std::move(on_result)] {
-    on_result(encryption_.run_command(command, runtime::wall_seconds()));
-  });
-}
-
-void gossip_actor::inspect_keyring(std::function<void(keyring_manager::report)> on_result) {
-  post([this, on_result = std::move(on_result)] { on_result(keyring_.inspect()); });
-}
-
-void gossip_actor::stop(std::function<void()> on_stopped) {
-  post([this, on_stopped = std::move(on_stopped)] {
-    outbound_.close_all("the node is stopping");
-    if (socket_) socket_->stop();
-    timer_->stop();
-    loop_.dispose(std::move(socket_));
-    loop_.dispose(std::move(timer_));
-    on_stopped();
-    quit();
-  });
+void gossip_actor::close() {
+  outbound_.close_all("the node is stopping");
+  if (socket_) socket_->stop();
+  timer_->stop();
+  loop_.dispose(std::move(socket_));
+  loop_.dispose(std::move(timer_));
+  quit();
 }
 
 }  // namespace troupe::membership

@@ -4,8 +4,8 @@
 //
 // The actor pushes membership changes to the router. The router never polls.
 //
-// The actor runs on the event loop. Its public methods are thread-safe: each queues its work for the actor
-// and returns immediately.
+// The actor runs on the event loop. Its public methods are thread-safe: each sends it a message, and
+// gossip_messages.cpp lists them. Callbacks run on the loop, or are destroyed if the actor has exited.
 #pragma once
 
 #include <functional>
@@ -58,8 +58,6 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   /// Replaces the list of services that this node advertises. Does nothing if this node only observes the
   /// cluster without being a member.
   void publish(std::vector<service_entry> services);
-  /// Advertises the application's version.
-  void set_version_label(std::string label);
   void set_mode(mode new_mode);
   /// Calls `change`, which modifies `gossip_options::value`, and replicates the result. `on_done` does not
   /// wait for other members. Errors: those of `change`; `unavailable` unless this node is a member of its
@@ -76,7 +74,8 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   /// Leaves the cluster gracefully. `on_left` runs when enough peers have acknowledged the leave, or after a
   /// timeout.
   void leave(std::function<void()> on_left);
-  void stop(std::function<void()> on_stopped);
+  /// Blocks until the actor has exited, so it must not be called from an actor.
+  void stop();
   /// Handles a message of a state exchange (sync) or a subscription that arrived on the inbound connection
   /// `stream_id`. `peer` is the identity in the sender's certificate, if it has one. `respond` is called on
   /// the event loop thread.
@@ -110,6 +109,7 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void inspect_keyring(std::function<void(keyring_manager::report)> on_result);
 
  protected:
+  caf::behavior make_behavior(caf::event_based_actor& self) override;
   void begin() override;
   void run_batch() override;
 
@@ -139,6 +139,19 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void on_subscription_ended(const endpoint& peer, const error& reason) override;
   void flush_actions() override;
 
+  // The longer handlers of control messages.
+  void apply_mode(mode new_mode);
+  result<void> apply_value_change(const std::function<result<void>()>& change);
+  void record_alive(const std::vector<identity>& peers);
+  void start_address_check(identity target, std::function<void(bool)> on_result);
+  void receive_sync(std::uint64_t stream_id, const std::optional<principal>& peer,
+                    const std::vector<std::byte>& message, const inbound_streams::responder& respond);
+  report make_report();
+  void start_leaving(std::function<void()> on_left);
+  void close();
+
+  void publish_version_label();
+  void resolve_seeds();
   void on_packet(std::span<const std::byte> datagram, const endpoint& source);
   void send_packet(const actions::outgoing_packet& action);
   void send_keyring_updates();

@@ -19,6 +19,7 @@ struct gossip_options {
   node_role role = node_role::member;
   membership::options protocol;
   std::vector<std::string> seeds;  // Each is "host:port", where the host is an IP address or a DNS name.
+  std::string version_label;       // The application's version, which a member advertises. May be empty.
   /// The keys that encrypt gossip. If the keyring is empty, gossip is sent in plaintext.
   security::keyring keys;
   /// If true, a node with keys also accepts plaintext, and sends every packet both encrypted and in

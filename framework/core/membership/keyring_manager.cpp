@@ -19,10 +19,8 @@ std::string describe_keys(const security::keyring& keys) {
 
 }  // namespace
 
-keyring_manager::keyring_manager(const runtime::node_context& shared, const gossip_options& options,
-                                 runtime::poster post)
+keyring_manager::keyring_manager(const runtime::node_context& shared, const gossip_options& options)
     : shared_(shared),
-      post_(std::move(post)),
       // Only cluster members save the keyring. A node that is just a client of the cluster (an observer) may
       // share the file with a member that updates it.
       path_(options.role == node_role::member ? options.keyring_path : std::string()),
@@ -56,19 +54,19 @@ void keyring_manager::on_keyring_changed(const security::keyring& keys) {
         "all cluster keys were retired as compromised, so this node is disconnected until you give it a new "
         "key manually");
   if (path_.empty()) return;
-  writer_.submit([this, path = path_, keys, post = post_] {
-    const auto status = security::write_keyring_file(path, keys);
-    post([this, write_error = status ? std::string() : status.error().message] {
-      write_error_ = write_error;
-      if (!write_error.empty())
-        shared_.log->error(
-            "{}; the keyring change was not saved, so this node will load its old keys if it restarts",
-            write_error);
-    });
+  writer_.submit([this, keys] {
+    const auto status = security::write_keyring_file(path_, keys);
+    if (!status)
+      shared_.log->error(
+          "{}; the keyring change was not saved, so this node will load its old keys if it restarts",
+          status.error().message);
+    const std::lock_guard lock(write_error_mutex_);
+    write_error_ = status ? std::string() : status.error().message;
   });
 }
 
 keyring_manager::report keyring_manager::inspect() const {
+  const std::lock_guard lock(write_error_mutex_);
   report snapshot{encryption_.keys().entries(), {}, path_, write_error_};
   if (const auto* primary = encryption_.keys().primary()) snapshot.primary = primary->id;
   for (auto& entry : snapshot.keys) entry.secret.reset();

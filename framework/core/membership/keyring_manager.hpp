@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,14 +15,12 @@
 #include "membership/encryption/gossip_encryption.hpp"
 #include "membership/gossip_options.hpp"
 #include "runtime/node_context.hpp"
-#include "runtime/pinned_actor.hpp"
 
 namespace troupe::membership {
 
 class keyring_manager final : private security::gossip_encryption::owner {
  public:
-  /// `post` queues a function to run later on the actor that owns this object.
-  keyring_manager(const runtime::node_context& shared, const gossip_options& options, runtime::poster post);
+  keyring_manager(const runtime::node_context& shared, const gossip_options& options);
 
   security::gossip_encryption& encryption() { return encryption_; }
   /// Logs that traffic is encrypted, or warns if the node is unencrypted and listens on a non-loopback
@@ -41,12 +40,12 @@ class keyring_manager final : private security::gossip_encryption::owner {
   void on_keyring_changed(const security::keyring& keys) override;
 
   const runtime::node_context& shared_;
-  runtime::poster post_;
   std::string path_;  // Empty if the keyring is not saved.
   std::function<void(const security::keyring&)> on_changed_;
   security::gossip_encryption encryption_;
-  os::background_writer writer_;
+  mutable std::mutex write_error_mutex_;
   std::string write_error_;
+  os::background_writer writer_;  // Its thread uses the members above.
 };
 
 }  // namespace troupe::membership

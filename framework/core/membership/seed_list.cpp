@@ -7,9 +7,9 @@
 
 namespace troupe::membership {
 
-seed_list::seed_list(std::vector<std::string> seeds, resolver lookup, runtime::poster post,
+seed_list::seed_list(std::vector<std::string> seeds, resolver resolve_name,
                      std::function<void(resolution)> on_resolved)
-    : lookup_(std::move(lookup)), post_(std::move(post)), on_resolved_(std::move(on_resolved)) {
+    : resolve_name_(std::move(resolve_name)), on_resolved_(std::move(on_resolved)) {
   for (auto& name : seeds)
     if (std::ranges::find(seeds_, name, &seed::name) == seeds_.end()) seeds_.push_back({std::move(name)});
 }
@@ -33,7 +33,7 @@ void seed_list::add(const std::vector<std::string>& seeds) {
   seeds_.erase(seeds_.begin(), seeds_.begin() + static_cast<std::ptrdiff_t>(excess));
 }
 
-void seed_list::resolve() {
+void seed_list::resolve(const lookup_listener& on_lookup) {
   schedule.lookup_started();
   resolution outcome;
   bool has_new_address = false;
@@ -42,30 +42,27 @@ void seed_list::resolve() {
       has_new_address = has_new_address || entry.is_added || !entry.was_resolved;
       record_lookup(entry, std::vector{*address}, outcome);
     } else if (!std::exchange(entry.is_resolving, true)) {
-      start_lookup(entry.name);
+      start_lookup(entry.name, on_lookup);
     }
   }
   if (has_new_address) report(std::move(outcome));
 }
 
-void seed_list::start_lookup(const std::string& name) {
-  // The detached thread may outlive this object, so it uses `this` only inside the function that it posts.
-  // That function is discarded if the owning actor has stopped.
-  const auto finish = [this, post = post_, name](result<std::vector<endpoint>> found) {
-    post([this, name, found = std::move(found)] {
-      resolution outcome;
-      if (const auto entry = std::ranges::find(seeds_, name, &seed::name); entry != seeds_.end())
-        record_lookup(*entry, found, outcome);
-      report(std::move(outcome));
-    });
-  };
+void seed_list::start_lookup(const std::string& name, const lookup_listener& on_lookup) {
   try {
-    os::start_thread("DNS resolver thread", [finish, lookup = lookup_, name] {
-      finish(lookup(name));
+    os::start_thread("DNS resolver thread", [on_lookup, resolve_name = resolve_name_, name] {
+      on_lookup({name, resolve_name(name)});
     }).detach();
   } catch (const os::thread_error& failure) {
-    finish(error{code::resource_exhausted, failure.what()});
+    on_lookup({name, error{code::resource_exhausted, failure.what()}});
   }
+}
+
+void seed_list::finish_lookup(const lookup& finished) {
+  resolution outcome;
+  if (const auto entry = std::ranges::find(seeds_, finished.name, &seed::name); entry != seeds_.end())
+    record_lookup(*entry, finished.addresses, outcome);
+  report(std::move(outcome));
 }
 
 void seed_list::record_lookup(seed& entry, const result<std::vector<endpoint>>& found, resolution& outcome) {

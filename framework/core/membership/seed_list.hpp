@@ -1,7 +1,7 @@
 // The seed nodes: the addresses that a node contacts to join its cluster, and their DNS resolution.
 //
 // DNS lookups can block indefinitely, so each name is looked up on a detached thread of its own, and delays
-// no other seed. That thread does not access the list; it only posts its result to the owning actor. The
+// no other seed. That thread does not access the list; it only sends its result to the owning actor. The
 // class is otherwise not thread-safe.
 #pragma once
 
@@ -17,7 +17,6 @@
 #include <troupe/result.hpp>
 
 #include "membership/swim/seeds.hpp"
-#include "runtime/pinned_actor.hpp"
 
 namespace troupe::membership {
 
@@ -72,10 +71,17 @@ class seed_list {
   };
   /// Resolves "host:port" to addresses. It may block, and must be thread-safe.
   using resolver = std::function<result<std::vector<endpoint>>(const std::string& name)>;
-  /// Each entry of `seeds` is the "host:port" of a seed node. `post` queues a function to run later on the
-  /// actor that owns this list. `on_resolved` receives the results of `resolve`, and always runs on that
-  /// actor.
-  seed_list(std::vector<std::string> seeds, resolver lookup, runtime::poster post,
+  /// The outcome of one call of the resolver.
+  struct lookup {
+    std::string name;
+    result<std::vector<endpoint>> addresses = std::vector<endpoint>();
+  };
+  /// Runs on another thread, possibly after the list has been destroyed.
+  using lookup_listener = std::function<void(lookup)>;
+
+  /// Each entry of `seeds` is the "host:port" of a seed node. `on_resolved` receives the results of `resolve`
+  /// and `finish_lookup`.
+  seed_list(std::vector<std::string> seeds, resolver resolve_name,
             std::function<void(resolution)> on_resolved);
 
   /// Determines when the next call of `resolve` is due. The gossip actor updates it as lookups finish and as
@@ -104,9 +110,12 @@ class seed_list {
   /// Adds seed nodes and clears all recorded failures. Duplicates are removed, and the oldest entries are
   /// dropped if there are more than `max_seeds`.
   void add(const std::vector<std::string>& seeds);
-  /// Resolves the seed nodes' addresses. Calls `on_resolved` at once if there are new IP addresses, and later
-  /// for each DNS name. Does not look up a name whose lookup is still in flight.
-  void resolve();
+  /// Resolves the seed nodes' addresses. Calls `on_resolved` at once if there are new IP addresses. Looks up
+  /// each DNS name in the background, unless its lookup is still in flight, and passes the outcome to
+  /// `on_lookup`.
+  void resolve(const lookup_listener& on_lookup);
+  /// The owner calls this for each outcome that `on_lookup` has received.
+  void finish_lookup(const lookup& finished);
 
  private:
   struct seed {
@@ -118,13 +127,12 @@ class seed_list {
     bool was_resolved = false;
   };
 
-  void start_lookup(const std::string& name);
+  void start_lookup(const std::string& name, const lookup_listener& on_lookup);
   static void record_lookup(seed& entry, const result<std::vector<endpoint>>& found, resolution& outcome);
   void report(resolution outcome);
 
   std::vector<seed> seeds_;
-  resolver lookup_;
-  runtime::poster post_;
+  resolver resolve_name_;
   std::function<void(resolution)> on_resolved_;
   std::vector<endpoint> addresses_;
   std::map<endpoint, error> failures_;  // Why joining through an address in `addresses_` last failed.

@@ -270,6 +270,7 @@ void node_impl::create_gossip(net::owned_fd socket, security::keyring keys) {
   gossip_settings.role = options.role;
   gossip_settings.protocol = effective_membership_options(options);
   gossip_settings.discovery = options.discovery;
+  gossip_settings.version_label = options.version_label;
   gossip_settings.seeds = options.join;
   gossip_settings.keys = std::move(keys);
   gossip_settings.value = policies_->store();
@@ -327,7 +328,6 @@ void node_impl::start_actors() {
   for (const auto& actor : router().actors())
     actor->attach_to_node(server().actors()[actor->loop_index()]->local_requests(),
                           [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
-  if (!options.version_label.empty()) gossip().set_version_label(options.version_label);
   router().start();
   server().start();
   if (!options.join.empty()) server().set_joining(true);
@@ -567,7 +567,7 @@ void node_impl::stop_actors() {
       on_done();
     });
   });
-  wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
+  gossip().stop();
   router().stop();
   server_ = nullptr;
   gossip_ = nullptr;

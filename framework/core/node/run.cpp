@@ -252,7 +252,10 @@ int serve_until_stopped(const char* program, command_line parsed, const std::vec
   for (const auto& warning : warnings) impl.shared->log->warn(warning);
   impl.arguments = parsed.arguments;
   running_node.on_shutdown_request([](const std::string&) { ::sem_post(&stop_requested); });
-  systemd_notifier notifier(impl.gossip().make_poster());
+  systemd_notifier notifier([&impl](std::function<void()> job) {
+    const std::lock_guard lock(impl.hosting_mutex);
+    if (!impl.stopped()) impl.shared->engine.loop().post(std::move(job));
+  });
   setup(running_node);
   if (!impl.port->is_in_this_process())
     os::exit_with(

@@ -73,10 +73,7 @@ class joining_node {
   }
   void stop() {
     if (!actor_) return;
-    std::promise<void> stopped;
-    actor_->stop([&] { stopped.set_value(); });
-    stopped.get_future().get();
-    actor_->wait_for_exit();
+    actor_->stop();
     actor_ = nullptr;
   }
 

@@ -39,8 +39,6 @@ TEST_CASE("a member persists keyring changes to its file but an observer does no
   const auto keys = keyring_of({1});
   REQUIRE(security::write_keyring_file(file, keys));
   for (const auto role : {node_role::observer, node_role::member}) {
-    std::mutex mutex;
-    std::vector<std::function<void()>> posted;
     runtime::actor_runtime engine;
     const auto context = make_context(engine);
     membership::gossip_options options;
@@ -48,10 +46,7 @@ TEST_CASE("a member persists keyring changes to its file but an observer does no
     options.keyring_path = file;
     options.role = role;
     {
-      membership::keyring_manager manager(context, options, [&](auto command) {
-        const std::lock_guard lock(mutex);
-        posted.push_back(std::move(command));
-      });
+      membership::keyring_manager manager(context, options);
       const auto send_command = [&](const std::string& text) {
         security::packet_aead sender_aead(cluster, security::generate_salt(), 1);
         REQUIRE(manager.encryption().run_command(
@@ -62,15 +57,7 @@ TEST_CASE("a member persists keyring changes to its file but an observer does no
       };
       send_command("install " + key_of(2).to_text());
       send_command("use " + id_of(2));  // arrives while the first change is being written
-      // Run the posted callbacks until the file has the new primary key. Each file write runs on a background
-      // thread and then posts a callback, which starts the next write.
       for (int attempt = 0; role == node_role::member && attempt < 1000; ++attempt) {
-        std::vector<std::function<void()>> ready;
-        {
-          const std::lock_guard lock(mutex);
-          ready.swap(posted);
-        }
-        for (const auto& command : ready) command();
         if (security::read_keyring_file(file).value().primary()->id == key_of(2).id()) break;
         ::usleep(5000);
       }

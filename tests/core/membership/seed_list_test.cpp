@@ -16,30 +16,28 @@ using membership::seed_list;
 
 namespace {
 
-/// Stands in for the actor that owns the seed list. It queues posted functions so that the test can run them
-/// on its own thread.
+/// Stands in for the actor that owns the seed list. It queues finished lookups so that the test can apply
+/// them on its own thread.
 struct fake_owner {
-  runtime::poster post() {
-    return [this](std::function<void()> callback) {
+  seed_list::lookup_listener listener() {
+    return [this](seed_list::lookup outcome) {
       const std::lock_guard lock(mutex);
-      posted.push_back(std::move(callback));
+      finished.push_back(std::move(outcome));
     };
   }
-  /// Runs the oldest posted function. Returns false if none is queued.
-  bool run_next() {
-    std::function<void()> next;
-    {
-      const std::lock_guard lock(mutex);
-      if (posted.empty()) return false;
-      next = std::move(posted.front());
-      posted.pop_front();
-    }
-    next();
+  /// Applies the oldest finished lookup. Returns false if none is queued.
+  bool apply_next(seed_list& seeds) {
+    std::unique_lock lock(mutex);
+    if (finished.empty()) return false;
+    const auto next = std::move(finished.front());
+    finished.pop_front();
+    lock.unlock();
+    seeds.finish_lookup(next);
     return true;
   }
 
   std::mutex mutex;
-  std::deque<std::function<void()>> posted;
+  std::deque<seed_list::lookup> finished;
 };
 
 endpoint endpoint_of(const std::string& text) { return *parse_endpoint(text); }
@@ -55,8 +53,8 @@ TEST_CASE("seeds that are IP addresses resolve immediately without a DNS lookup"
         FAIL("an IP address must not trigger a DNS lookup");
         return error{};
       },
-      owner.post(), [&](const seed_list::resolution&) { ++resolutions; });
-  seeds.resolve();
+      [&](const seed_list::resolution&) { ++resolutions; });
+  seeds.resolve(owner.listener());
   CHECK(resolutions == 1);
   CHECK(seeds.addresses() == std::vector{endpoint_of("10.0.0.1:7000"), endpoint_of("10.0.0.2:7000")});
   CHECK_FALSE(seeds.has_names());
@@ -73,10 +71,10 @@ TEST_CASE("a lookup that hangs delays neither the other seeds nor one that is ad
         timed_out.wait();
         return error{code::not_found, name + " does not resolve"};
       },
-      owner.post(), [&](const seed_list::resolution& resolved) { resolutions.push_back(resolved); });
+      [&](const seed_list::resolution& resolved) { resolutions.push_back(resolved); });
   CHECK(seeds.has_names());
-  seeds.resolve();
-  seeds.resolve();  // ignored, because the lookup is in flight
+  seeds.resolve(owner.listener());
+  seeds.resolve(owner.listener());  // ignored, because the lookup is in flight
   REQUIRE(resolutions.size() == 1);
   CHECK(resolutions[0].added.empty());
   CHECK(seeds.addresses() == std::vector{endpoint_of("10.0.0.2:7000")});
@@ -84,17 +82,17 @@ TEST_CASE("a lookup that hangs delays neither the other seeds nor one that is ad
   CHECK_FALSE(seeds.join_error());  // The name may still resolve to a live seed.
 
   seeds.add({"here:7000", "10.0.0.3:7000"});
-  seeds.resolve();
+  seeds.resolve(owner.listener());
   CHECK(resolutions.back().added == std::vector{endpoint_of("10.0.0.3:7000")});
-  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  REQUIRE(test::eventually([&] { return owner.apply_next(seeds); }));
   CHECK(resolutions.back().added == std::vector{endpoint_of("10.0.0.9:7000")});
 
   timeout.set_value();
-  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  REQUIRE(test::eventually([&] { return owner.apply_next(seeds); }));
   CHECK(resolutions.back().error == "nowhere:7000 does not resolve");
   CHECK_FALSE(resolutions.back().changed);
   CHECK(seeds.addresses().size() == 3);
-  CHECK_FALSE(owner.run_next());
+  CHECK_FALSE(owner.apply_next(seeds));
 }
 
 TEST_CASE("a failed lookup keeps the previous addresses") {
@@ -106,12 +104,12 @@ TEST_CASE("a failed lookup keeps the previous addresses") {
         if (is_resolvable) return std::vector{endpoint_of("10.0.0.9:7000")};
         return error{code::not_found, "gone"};
       },
-      owner.post(), [](const seed_list::resolution&) {});
-  seeds.resolve();
-  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+      [](const seed_list::resolution&) {});
+  seeds.resolve(owner.listener());
+  REQUIRE(test::eventually([&] { return owner.apply_next(seeds); }));
   is_resolvable = false;
-  seeds.resolve();
-  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  seeds.resolve(owner.listener());
+  REQUIRE(test::eventually([&] { return owner.apply_next(seeds); }));
   CHECK(seeds.addresses() == std::vector{endpoint_of("10.0.0.9:7000")});
 }
 
@@ -122,9 +120,9 @@ TEST_CASE("the join fails once every distinct seed address has failed") {
       [](const std::string&) -> result<std::vector<endpoint>> {
         return std::vector{endpoint_of("10.0.0.9:7000")};
       },
-      owner.post(), [](const seed_list::resolution&) {});
-  seeds.resolve();
-  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+      [](const seed_list::resolution&) {});
+  seeds.resolve(owner.listener());
+  REQUIRE(test::eventually([&] { return owner.apply_next(seeds); }));
   CHECK_FALSE(seeds.join_error());
   seeds.record_failure(endpoint_of("10.0.0.9:7000"), {code::unauthenticated, "wrong cluster key"});
   REQUIRE(seeds.join_error());
@@ -133,8 +131,8 @@ TEST_CASE("the join fails once every distinct seed address has failed") {
 
 TEST_CASE("the join error is unavailable until every seed has rejected this node") {
   fake_owner owner;
-  seed_list seeds({"10.0.0.8:7000", "10.0.0.9:7000"}, {}, owner.post(), [](const seed_list::resolution&) {});
-  seeds.resolve();
+  seed_list seeds({"10.0.0.8:7000", "10.0.0.9:7000"}, {}, [](const seed_list::resolution&) {});
+  seeds.resolve(owner.listener());
   seeds.record_failure(endpoint_of("10.0.0.8:7000"), {code::unauthenticated, "the peer does not use TLS"});
   seeds.record_failure(endpoint_of("10.0.0.9:7000"), {code::unavailable, "connection refused"});
   REQUIRE(seeds.join_error());
@@ -145,14 +143,14 @@ TEST_CASE("the join error is unavailable until every seed has rejected this node
 
 TEST_CASE("the seed list drops duplicates and keeps the newest seeds if it is full") {
   fake_owner owner;
-  seed_list seeds({"10.0.0.1:1"}, nullptr, owner.post(), [](const seed_list::resolution&) {});
+  seed_list seeds({"10.0.0.1:1"}, nullptr, [](const seed_list::resolution&) {});
   const auto& found = seeds.addresses();
   std::vector<std::string> many_seeds;
   for (std::size_t i = 0; i < seed_list::max_seeds; ++i)
     many_seeds.push_back("10.0.0.2:" + std::to_string(i + 1));
   seeds.add(many_seeds);
   seeds.add({many_seeds[5]});
-  seeds.resolve();
+  seeds.resolve(owner.listener());
   REQUIRE(found.size() == seed_list::max_seeds);
   CHECK(found.front() == endpoint_of(many_seeds[0]));
   CHECK(found.back() == endpoint_of(many_seeds[5]));
