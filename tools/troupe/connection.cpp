@@ -6,11 +6,11 @@
 #include "local_cluster/readiness.hpp"
 #include "local_clusters.hpp"
 #include "node/admin/managed_node.hpp"
-#include "node/ask_actor.hpp"
 #include "node/keyring_loader.hpp"
 #include "node/node_access.hpp"
 #include "output.hpp"
 #include "reflection/schema_resolver.hpp"
+#include "runtime/blocking.hpp"
 
 namespace troupe::command {
 
@@ -196,8 +196,8 @@ const reflection::interface_view& connection::describe(const std::string& servic
   }
   auto resolver = reflection::schema_resolver::create(node_access(*observer_).managed(), service,
                                                       {.node_name = node_name});
-  auto schema =
-      ask_actor<reflection::schema_resolver::outcome>([&](auto respond) { resolver->resolve(respond); });
+  auto schema = runtime::block_on_callback<reflection::schema_resolver::outcome>(
+      [&](auto respond) { resolver->resolve(respond); });
   if (!schema) throw command_error(exit_failed, schema.error().message);
   if (const auto conflicts = resolver->conflicts(); !conflicts.empty())
     print_warning("the schemas of " + service + " differ: " + conflicts);

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <atomic>
 #include <iostream>
+#include <latch>
 #include <stdexcept>
 
 #include <unistd.h>
@@ -9,12 +10,10 @@
 
 #include "base/strings.hpp"
 #include "net/network_fault_injector.hpp"
-#include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
 #include "runtime/blocking.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/gather.hpp"
 #include "testing/kept_readers.hpp"
 #include "testing/test_log.hpp"
 
@@ -292,13 +291,12 @@ void cluster::halt(std::size_t index, halt_mode mode) {
   auto& engine = node_access(*slot.running).engine();
   if (!slot.is_frozen) {
     slot.thaw_signal = {};
-    wait_for_actor([&](auto on_paused) {
-      engine.post_to_each_loop([count_down = runtime::make_countdown(engine.loop_count(), on_paused),
-                                thawed = slot.thaw_signal.get_future().share()](net::event_loop&) {
-        count_down();
-        thawed.wait();
-      });
+    const auto paused = std::make_shared<std::latch>(engine.loop_count());
+    engine.post_to_each_loop([paused, thawed = slot.thaw_signal.get_future().share()](net::event_loop&) {
+      paused->count_down();
+      thawed.wait();
     });
+    paused->wait();
   }
   if (mode == halt_mode::paused) return;
   // A killed node discards the traffic that arrived while it was paused.

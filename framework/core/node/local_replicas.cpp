@@ -8,8 +8,8 @@
 #include <troupe/timer.hpp>
 
 #include "base/admin_services.hpp"
-#include "node/ask_actor.hpp"
 #include "node/config/options.hpp"
+#include "runtime/blocking.hpp"
 #include "runtime/clock.hpp"
 #include "wire/schema_nodes.hpp"
 #include "wire/schemas/misreads.hpp"
@@ -114,7 +114,7 @@ result<void> local_replicas::replace_interface(const std::string& service,
   replacement->listener = replica.listener;
   replica = *std::move(replacement);
   follow_versions(replica);
-  return ask_actor<result<void>>([&](auto respond) {
+  return runtime::block_on_callback<result<void>>([&](auto respond) {
     if (interface != nullptr)
       node_.server().set_methods(replica.methods, [respond] { respond({}); });
     else

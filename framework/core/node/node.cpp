@@ -5,9 +5,9 @@
 #include <troupe/node.hpp>
 
 #include "base/os/thread.hpp"
-#include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
+#include "runtime/blocking.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe {
@@ -111,7 +111,7 @@ bool node::joined() const { return can_inspect(*impl_) && impl_->inspect_members
 result<void> node::set_policy(std::string_view service, balancing::policy_kind kind,
                               const std::vector<weight_setting>& weights) {
   if (const auto problem = impl_->blocking_call_error()) return *problem;
-  return ask_actor<result<void>>([&](auto respond) {
+  return runtime::block_on_callback<result<void>>([&](auto respond) {
     impl_->router().set_policy(std::string(service), std::bind_front(balancing::make_policy, kind), weights,
                                std::move(respond));
   });
@@ -119,14 +119,14 @@ result<void> node::set_policy(std::string_view service, balancing::policy_kind k
 
 result<void> node::set_policy(std::string_view service, const balancing::policy_factory& make_policy) {
   if (const auto problem = impl_->blocking_call_error()) return *problem;
-  return ask_actor<result<void>>([&](auto respond) {
+  return runtime::block_on_callback<result<void>>([&](auto respond) {
     impl_->router().set_policy(std::string(service), make_policy, {}, std::move(respond));
   });
 }
 
 result<balancing::explanation> node::explain(std::string_view service) const {
   if (const auto problem = impl_->blocking_call_error()) return *problem;
-  auto view = ask_actor<result<router::router_actor::service_view>>([&](auto respond) {
+  auto view = runtime::block_on_callback<result<router::router_actor::service_view>>([&](auto respond) {
     impl_->router().explain(std::string(service), std::nullopt, std::nullopt, "", std::move(respond));
   });
   if (!view) return view.error();

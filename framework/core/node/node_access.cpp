@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/ask_actor.hpp"
 #include "node/config/traffic_policy_file.hpp"
 #include "node/node_impl.hpp"
+#include "runtime/blocking.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe {
@@ -13,7 +13,7 @@ namespace troupe {
 std::vector<membership::member> node_access::members() const { return impl_.inspect_membership().members; }
 
 std::vector<policy_revision> node_access::traffic_policies() const {
-  return ask_actor<policy_manager::report>(
+  return runtime::block_on_callback<policy_manager::report>(
              [this](auto respond) { impl_.policies().list("", std::move(respond)); })
       .revisions;
 }
@@ -28,14 +28,14 @@ result<std::vector<policy_revision>> node_access::apply_traffic_policies(std::st
     revisions.push_back({table.service, newest == current.end() ? 1 : newest->version + 1,
                          runtime::wall_micros(), impl_.shared->name, table.text});
   }
-  const auto added =
-      ask_actor<result<void>>([&](auto respond) { impl_.policies().add(revisions, std::move(respond)); });
+  const auto added = runtime::block_on_callback<result<void>>(
+      [&](auto respond) { impl_.policies().add(revisions, std::move(respond)); });
   if (!added) return added.error();
   return revisions;
 }
 
 result<router::recent_call> node_access::find_call(const std::string& name) const {
-  return ask_actor<result<router::recent_call>>(
+  return runtime::block_on_callback<result<router::recent_call>>(
       [&](auto respond) { impl_.router().find_call(name, std::move(respond)); });
 }
 
@@ -43,7 +43,7 @@ runtime::actor_runtime& node_access::engine() const { return impl_.shared->engin
 
 void node_access::await_loops() const {
   for (std::size_t i = 0; i < engine().loop_count(); ++i)
-    wait_for_actor([&](auto on_done) { engine().loop(i).post(std::move(on_done)); });
+    runtime::block_until_called([&](auto on_done) { engine().loop(i).post(std::move(on_done)); });
 }
 
 std::shared_ptr<router::channel> node_access::channel() const { return impl_.port; }

@@ -24,10 +24,10 @@
 #include "net/os_interface.hpp"
 #include "net/process.hpp"
 #include "node/admin/admin_service.hpp"
-#include "node/ask_actor.hpp"
 #include "node/config/options.hpp"
 #include "node/keyring_loader.hpp"
 #include "node/logging/stderr_sink.hpp"
+#include "runtime/blocking.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe {
@@ -374,7 +374,8 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
   spec.has_start_hook = hooks.on_start;
   spec.choose_instance = std::move(choose_instance);
   if (hooks.on_start || hooks.on_stop) has_hooks_ = true;
-  auto started = ask_actor<result<void>>([&](auto respond) { server().host(spec, std::move(respond)); });
+  auto started = runtime::block_on_callback<result<void>>(
+      [&](auto respond) { server().host(spec, std::move(respond)); });
   if (started)
     hosted_->announce(name);
   else
@@ -403,7 +404,8 @@ void node_impl::mark_ready() {
 }
 
 membership::gossip_actor::report node_impl::inspect_membership() {
-  return ask_actor<membership::gossip_actor::report>([this](auto respond) { gossip().inspect(respond); });
+  return runtime::block_on_callback<membership::gossip_actor::report>(
+      [this](auto respond) { gossip().inspect(respond); });
 }
 
 void node_impl::warn_about_unknown_services() {
@@ -522,7 +524,7 @@ std::size_t node_impl::drain_and_leave() {
   const auto drain_time = has_hooks_ ? options.drain_timeout * 3 / 4 : options.drain_timeout;
   const auto deadline = runtime::now() + drain_time;
   for (const auto& extension : extensions_) extension->drain(time_until(deadline));
-  const auto unfinished = ask_actor<std::size_t>([&](auto on_drained) {
+  const auto unfinished = runtime::block_on_callback<std::size_t>([&](auto on_drained) {
     server().drain("the node is shutting down", deadline - runtime::now(), std::move(on_drained));
   });
   if (unfinished > 0)
@@ -530,7 +532,7 @@ std::size_t node_impl::drain_and_leave() {
                       format_duration(drain_time));
   wind_down_services(stop_deadline);
   for (const auto& extension : extensions_) extension->before_leaving();
-  wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
+  runtime::block_until_called([this](auto on_done) { gossip().leave(std::move(on_done)); });
   // The extensions stop last, so that health checks, metrics and trace export work throughout the drain.
   stop_extensions(stop_deadline);
   return unfinished;
@@ -560,7 +562,7 @@ void node_impl::stop_actors() {
     runner->request_exit();
     runner->wait_for_exit();
   }
-  wait_for_actor([this](auto on_done) {
+  runtime::block_until_called([this](auto on_done) {
     runtime_->loop().post([this, on_done] {
       policies_->stop();
       if (certificate_watch_) certificate_watch_->stop();

@@ -4,6 +4,8 @@
 
 #include <functional>
 #include <future>
+#include <memory>
+#include <utility>
 
 #include <troupe/time.hpp>
 
@@ -21,6 +23,23 @@ template <class Value>
 Value block_on(std::future<Value> future) {
   before_blocking([&] { return future.wait_for(0s) == std::future_status::ready; });
   return future.get();
+}
+
+/// Calls `start` with a callback, and returns the value that the callback receives, from any thread. It is
+/// the blocking form of `await_callback`. CAF's `scoped_actor` cannot replace it, because that does not
+/// advance virtual time. Throws `std::future_error` if the callback is destroyed without a call.
+template <class Value, class Start>
+Value block_on_callback(Start start) {
+  auto promise = std::make_shared<std::promise<Value>>();
+  auto future = promise->get_future();
+  start([promise = std::move(promise)](Value value) { promise->set_value(std::move(value)); });
+  return block_on(std::move(future));
+}
+
+/// Like `block_on_callback`, for a callback that takes no argument.
+template <class Start>
+void block_until_called(Start start) {
+  block_on_callback<bool>([&](auto on_value) { start([on_value] { on_value(true); }); });
 }
 
 inline void sleep_for(duration time) { net::os_interface::current().sleep(time); }

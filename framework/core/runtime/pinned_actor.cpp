@@ -2,6 +2,8 @@
 
 #include <cstdint>
 #include <exception>
+#include <string>
+#include <utility>
 
 #include "base/os/fatal.hpp"
 #include "runtime/blocking.hpp"
@@ -81,6 +83,11 @@ std::function<void()> pinned_actor::make_direct_waker(os::executor& loop) {
   };
 }
 
+void pinned_actor::request_exit() {
+  is_exit_requested_ = true;
+  wake_state_->wake();
+}
+
 void pinned_actor::wait_for_exit() const {
   before_blocking([this] { return has_exited_.load(); });
   has_exited_.wait(false);
@@ -111,13 +118,8 @@ next_step pinned_actor::run(duration time_slice) {
 void pinned_actor::run_once() {
   if (exit_reason_) return;
   try {
-    if (!std::exchange(has_begun_, true)) {
-      begin();
-      commands_->open(make_waker());
-    }
-    commands_->take(command_batch_);
-    for (auto& command : command_batch_) command();
-    command_batch_.clear();
+    if (!std::exchange(has_begun_, true)) begin();
+    if (is_exit_requested_) quit();
     if (!exit_reason_) run_batch();
   } catch (...) {
     if (critical_component_ != nullptr) os::abort_with(critical_component_, std::current_exception());
@@ -132,8 +134,6 @@ void pinned_actor::on_message_handled() {
 
 void pinned_actor::finish() {
   wake_state_->actor = nullptr;
-  commands_->close();
-  command_batch_.clear();
   on_exit();
   has_exited_ = true;
   has_exited_.notify_all();

@@ -9,7 +9,6 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <utility>
 #include <vector>
 
 #include <troupe/time.hpp>
@@ -18,12 +17,6 @@
 #include "runtime/inbox.hpp"
 
 namespace troupe::runtime {
-
-/// A queue of functions for an actor to run.
-using command_inbox = inbox<std::function<void()>>;
-/// A thread-safe function that queues a command for an actor to run. It drops the command if the actor has
-/// exited.
-using poster = std::function<void(std::function<void()>)>;
 
 class wake_state;
 
@@ -54,20 +47,12 @@ class pinned_actor : public actor_state {
 
   // The public functions are thread-safe.
 
-  /// Queues `command` to run on this actor, in FIFO order, or drops it if the actor has exited. Code that may
-  /// outlive this object must use `make_poster` instead.
-  void post(std::function<void()> command) { commands_->post(std::move(command)); }
-  poster make_poster() const {
-    return [commands = commands_](std::function<void()> command) { commands->post(std::move(command)); };
-  }
   /// REQUIRES: the actor has been started.
   const actor_address& address() const { return address_; }
   /// Returns a thread-safe function that wakes this actor, and that does nothing once the actor has exited.
   std::function<void()> make_waker() const;
-  /// Makes the actor exit after the commands that were posted earlier.
-  void request_exit() {
-    post([this] { quit(); });
-  }
+  /// Makes the actor exit instead of starting another batch.
+  void request_exit();
   /// Blocks until the actor has exited. Must not be called from an actor.
   void wait_for_exit() const;
 
@@ -75,8 +60,8 @@ class pinned_actor : public actor_state {
   /// Runs once on the actor, before the first call to `run_batch()`. An exception has the same effect as one
   /// thrown by `run_batch()`.
   virtual void begin() {}
-  /// Does one batch of the actor's work, taken from its inboxes. Runs each time the actor is woken, after the
-  /// functions that were posted to the actor have run.
+  /// Does one batch of the actor's work, taken from its inboxes. Runs each time the actor is woken, and after
+  /// each control message.
   virtual void run_batch() {}
   /// Runs once on the actor when it exits for any reason. Must not throw.
   virtual void on_exit() {}
@@ -86,7 +71,7 @@ class pinned_actor : public actor_state {
   /// Requests another call to `run_batch`, for work that the current call leaves undone. The actor first
   /// yields to the other actors waiting for its thread and, on the event loop, to pending socket events.
   void request_batch() { is_batch_requested_ = true; }
-  /// Makes the actor exit once the current batch has ended.
+  /// Makes the actor exit once the current batch or message has been handled.
   void quit() { exit_reason_.emplace(); }
 
  private:
@@ -102,10 +87,9 @@ class pinned_actor : public actor_state {
 
   actor_address address_;
   const std::shared_ptr<wake_state> wake_state_;
-  const std::shared_ptr<command_inbox> commands_ = std::make_shared<command_inbox>();
-  std::vector<std::function<void()>> command_batch_;
   bool has_begun_ = false;
   bool is_batch_requested_ = false;
+  std::atomic<bool> is_exit_requested_{false};
   std::atomic<bool> has_exited_{false};
 };
 

@@ -15,8 +15,8 @@
 
 #include "cell.hpp"
 #include "core/runtime/eventually.hpp"
-#include "node/ask_actor.hpp"
 #include "router/calls/shard_placement.hpp"
+#include "runtime/blocking.hpp"
 #include "runtime/run_queue.hpp"
 #include "support/scratch_directory.hpp"
 
@@ -112,11 +112,11 @@ TEST_CASE("after a save conflict a call is retried whatever its idempotency") {
   const auto cell_client = cluster.add_node().client<cells::Cell>();
   const auto store = open_store(cluster.store_location);
   const auto save_as_other_owner = [&] {
-    auto row = *ask_actor<result<storage::row>>([&](auto on_done) {
+    auto row = *runtime::block_on_callback<result<storage::row>>([&](auto on_done) {
       store->load({"test.Cell", "1"}, on_done);
     });
     const auto expected_version = row.version++;
-    CHECK(ask_actor<result<storage::save_result>>([&](auto on_done) {
+    CHECK(runtime::block_on_callback<result<storage::save_result>>([&](auto on_done) {
       store->save({row, expected_version}, on_done);
     }));
   };

@@ -1,6 +1,6 @@
 #include "world_fixture.hpp"
 
-#include "node/ask_actor.hpp"
+#include "runtime/blocking.hpp"
 #include "virtual_actors/storage/backends.hpp"
 #include "wire/annotations.hpp"
 
@@ -60,7 +60,7 @@ class world_fixture::remote_store final : public storage::store {
                                ? std::max(host_.saves_hang_until, world_.now) - world_.now
                                : 0s;
     world_.run_after(request_delay + hang_time, [=, &world = world_] {
-      const auto response = ask_actor<result<Response>>(
+      const auto response = runtime::block_on_callback<result<Response>>(
           [&](auto on_response) { (*world.store.*method)(request, on_response); });
       if constexpr (std::is_same_v<Response, storage::save_result>)
         if (world.on_commit && response.value() == storage::save_result::ok) world.on_commit(request.new_row);

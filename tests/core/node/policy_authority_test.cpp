@@ -5,8 +5,8 @@
 #include "net/security/signature.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/admin/policy_manager.hpp"
-#include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
+#include "runtime/blocking.hpp"
 #include "runtime/clock.hpp"
 
 namespace policy_authority_test {
@@ -24,7 +24,8 @@ std::uint64_t version_on(const node& member) {
 }
 
 result<void> apply_at(const node& member, const policy_revision& revision) {
-  return ask_actor<result<void>>([&](auto respond) { inside(member).policies().add({revision}, respond); });
+  return runtime::block_on_callback<result<void>>(
+      [&](auto respond) { inside(member).policies().add({revision}, respond); });
 }
 
 struct certified_cluster {
@@ -62,8 +63,8 @@ TEST_CASE_FIXTURE(certified_cluster, "a malicious node can neither seize nor blo
     for (const auto& forgery : forgeries) store->merge({encode_revision(forgery)});
     return result<void>();
   };
-  REQUIRE(
-      ask_actor<result<void>>([&](auto respond) { inside(rogue).gossip().change_value(forge, respond); }));
+  REQUIRE(runtime::block_on_callback<result<void>>(
+      [&](auto respond) { inside(rogue).gossip().change_value(forge, respond); }));
   for (const auto& forgery : forgeries)
     CHECK(apply_at(honest, forgery).error().code == code::failed_precondition);
 

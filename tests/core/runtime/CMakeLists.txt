@@ -10,5 +10,5 @@ troupe_add_test(runtime
     run_queue_test.cpp
     threads_test.cpp
     scheduler_lag_monitor_test.cpp
-  LINKS troupe_runtime spdlog::spdlog
+  LINKS troupe_runtime CAF::core spdlog::spdlog
   SECONDS 120)

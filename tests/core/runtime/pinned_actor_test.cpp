@@ -1,4 +1,4 @@
-// Tests `pinned_actor`: commands posted from other threads, fairness on the event loop, and fatal exceptions.
+// Tests `pinned_actor`: control messages, monitoring, fairness on the event loop, and fatal exceptions.
 #include "runtime/pinned_actor.hpp"
 
 #include <atomic>
@@ -15,16 +15,41 @@
 #include "eventually.hpp"
 #include "net/timer.hpp"
 #include "runtime/actor_runtime.hpp"
+#include "runtime/blocking.hpp"
+#include "runtime/caf/messages.hpp"
 #include "runtime/clock.hpp"
 #include "support/forked.hpp"
 
+namespace test_messages {
+struct append {
+  int value = 0;
+};
+struct get {
+  using response = std::vector<int>;
+};
+struct hold {};  // never gets a response
+struct fail {};
+struct stop {};
+}  // namespace test_messages
+
+CAF_BEGIN_TYPE_ID_BLOCK(pinned_actor_test, caf::first_custom_type_id)
+TROUPE_CAF_ADD_LOCAL_TYPE(pinned_actor_test, test_messages::append)
+TROUPE_CAF_ADD_LOCAL_TYPE(pinned_actor_test, test_messages::get)
+TROUPE_CAF_ADD_LOCAL_TYPE(pinned_actor_test, test_messages::hold)
+TROUPE_CAF_ADD_LOCAL_TYPE(pinned_actor_test, test_messages::fail)
+TROUPE_CAF_ADD_LOCAL_TYPE(pinned_actor_test, test_messages::stop)
+CAF_END_TYPE_ID_BLOCK(pinned_actor_test)
+
 namespace {
+
+[[maybe_unused]] const bool has_test_types =
+    troupe::caf_adapter::register_types<caf::id_block::pinned_actor_test>();
 
 using namespace troupe;
 using namespace troupe::runtime;
 using test::eventually;
 
-/// An actor that keeps posting work to itself until a timer on the event loop fires. The timer can fire only
+/// An actor that keeps waking itself until a timer on the event loop fires. The timer can fire only
 /// if the actor yields the loop.
 class spinning_actor final : public pinned_actor {
  public:
@@ -41,51 +66,89 @@ class spinning_actor final : public pinned_actor {
     });
     timer_->start();
     timer_->fire_by(runtime::now() + 5ms);
-    post_next_turn();
   }
-  void post_next_turn() {
-    post([this] {
-      if (!timer_fired_) post_next_turn();
-    });
-  }
+  void run_batch() override { make_waker()(); }
 
   net::event_loop& loop_;
   std::unique_ptr<net::timer> timer_;
   std::atomic<bool> timer_fired_{false};
 };
 
-/// An actor whose uncaught exceptions abort the process. It opts in by passing a component name ("heart") to
-/// `pinned_actor`.
-class critical_actor final : public pinned_actor {
+/// An actor with control messages. Its uncaught exceptions abort the process, because it has a component
+/// name.
+class list_actor final : public pinned_actor {
  public:
-  critical_actor() : pinned_actor("heart") {}
+  list_actor() : pinned_actor("heart") {}
+
+  std::promise<caf::event_based_actor*> handle;
+  std::promise<std::string> monitored_failure;
+
+ private:
+  caf::behavior make_behavior(caf::event_based_actor& self) override {
+    handle.set_value(&self);
+    set_down_handler(self,
+                     [this](const auto&, const auto& failure) { monitored_failure.set_value(failure); });
+    return behavior_of(
+        self, [this](test_messages::append& message) { values_.push_back(message.value); },
+        [this](test_messages::get&) { return values_; },
+        [this](test_messages::hold&, responder<test_messages::hold> respond) { held_ = std::move(respond); },
+        [](test_messages::fail&) { throw std::bad_alloc(); }, [this](test_messages::stop&) { quit(); });
+  }
+  void on_exit() override { held_ = nullptr; }
+
+  std::vector<int> values_;
+  responder<test_messages::hold> held_;
+};
+
+class batch_actor final : public pinned_actor {
+ public:
+  std::atomic<int> batches = 0;
+  std::atomic<bool> throws = false;
+
+ private:
+  void run_batch() override {
+    if (throws) throw std::runtime_error("a bug");
+    ++batches;
+  }
 };
 
 }  // namespace
 
-TEST_CASE("posted commands run in order on the actor's thread and never after the actor exits") {
-  actor_runtime engine;
-  const auto handle = engine.spawn<pinned_actor>(engine.loop());
-  auto& actor = *handle;
-  std::vector<int> ran;
-  std::thread::id actor_thread;
-  std::atomic<bool> done{false};
-  for (int i = 0; i < 100; ++i) actor.post([&ran, i] { ran.push_back(i); });
-  actor.post([&] {
-    actor_thread = std::this_thread::get_id();
-    done = true;
-  });
-  REQUIRE(eventually([&] { return done.load(); }));
-  REQUIRE(ran.size() == 100);
-  for (int i = 0; i < 100; ++i) CHECK(ran[static_cast<std::size_t>(i)] == i);
-  CHECK(actor_thread != std::this_thread::get_id());
+TEST_CASE("actors get the messages of one thread in order, and the responses keep the order of the actors") {
+  actor_runtime engine({.event_loops = 2});
+  const std::vector addresses{engine.spawn<list_actor>(engine.loop(1))->address(),
+                              engine.spawn<list_actor>(engine.loop(0))->address()};
+  std::vector<std::vector<int>> expected(2);
+  for (int i = 0; i < 200; ++i) {
+    send(addresses[i % 2], test_messages::append{i});
+    expected[i % 2].push_back(i);
+  }
+  CHECK(block_on_callback<decltype(expected)>(
+            [&](auto respond) { request_all(addresses, test_messages::get{}, respond); }) == expected);
+  for (const auto& address : addresses) send(address, test_messages::stop{});
+}
 
-  const auto post_command = actor.make_poster();
-  actor.request_exit();
-  actor.wait_for_exit();
-  bool ran_after_exit = false;
-  post_command([&ran_after_exit] { ran_after_exit = true; });
-  CHECK_FALSE(ran_after_exit);
+TEST_CASE("the callback of a request is destroyed if the actor exits without responding") {
+  actor_runtime engine;
+  const auto actor = engine.spawn<list_actor>(engine.loop());
+  const auto token = std::make_shared<int>();
+  const auto never_called = [token](auto) { FAIL("there is no response"); };
+  request(actor->address(), test_messages::hold{}, never_called);
+  send(actor->address(), test_messages::stop{});
+  request(actor->address(), test_messages::get{}, never_called);
+  actor->wait_for_exit();
+  request(actor->address(), test_messages::get{}, never_called);
+  CHECK(eventually([&] { return token.use_count() == 2; }));
+}
+
+TEST_CASE("an exception stops only its actor, and is reported to the actor that monitors it") {
+  actor_runtime engine;
+  const auto parent = engine.spawn<list_actor>(engine.loop());
+  const auto child = std::make_shared<batch_actor>();
+  child->throws = true;
+  engine.start(child, engine.pool(), parent->handle.get_future().get());
+  CHECK(parent->monitored_failure.get_future().get() == "a bug");
+  parent->request_exit();
 }
 
 TEST_CASE("an actor that keeps waking itself does not starve the event loop") {
@@ -96,25 +159,23 @@ TEST_CASE("an actor that keeps waking itself does not starve the event loop") {
 
 TEST_CASE("an actor that was woken inside a wake_batch runs when the batch ends") {
   actor_runtime engine;
-  const auto actor = engine.spawn<pinned_actor>(engine.loop());
-  std::promise<void> is_idle;
-  engine.loop().post([&] { engine.loop().post([&] { is_idle.set_value(); }); });
-  is_idle.get_future().wait();
-  std::atomic<bool> has_run{false};
+  const auto actor = engine.spawn<batch_actor>(engine.loop());
+  REQUIRE(eventually([&] { return actor->batches == 1; }));
+  block_until_called([&](auto on_idle) { engine.loop().post(on_idle); });
   {
     const wake_batch batch;
-    actor->post([&] { has_run = true; });
+    actor->make_waker()();
     std::this_thread::sleep_for(20ms);
-    CHECK_FALSE(has_run);
+    CHECK(actor->batches == 1);
   }
-  CHECK(eventually([&] { return has_run.load(); }));
+  CHECK(eventually([&] { return actor->batches == 2; }));
   actor->request_exit();
 }
 
 TEST_CASE("an exception in a critical actor aborts the process and names the component") {
   const auto child = test::run_forked([] {
     actor_runtime engine;
-    engine.spawn<critical_actor>(engine.loop())->post([] { throw std::bad_alloc(); });
+    send(engine.spawn<list_actor>(engine.loop())->address(), test_messages::fail{});
     std::this_thread::sleep_for(10s);
   });
   CHECK(child.aborted);

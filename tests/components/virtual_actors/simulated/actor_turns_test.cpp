@@ -13,7 +13,7 @@
 
 #include "components/virtual_actors/cell.hpp"
 #include "lifecycle.troupe.hpp"
-#include "node/ask_actor.hpp"
+#include "runtime/blocking.hpp"
 
 namespace actor_turns {
 
@@ -215,9 +215,9 @@ TEST_CASE("an operator lists actors in pages, and deletes intact and damaged one
     for (int key = 0; key < 101; ++key)
       sim.check(cluster.stub().set(key, 9).result().wait(), "an actor is created");
     const storage::row_update corruption{{"test.Cell", "-1", 1, "junk"}};
-    sim.check(
-        ask_actor<result<storage::save_result>>([&](auto done) { store_of(sim)->save(corruption, done); }),
-        "a corrupt row is stored");
+    sim.check(runtime::block_on_callback<result<storage::save_result>>(
+                  [&](auto done) { store_of(sim)->save(corruption, done); }),
+              "a corrupt row is stored");
     const auto count_keys = [&] {
       std::set<std::string> keys;
       std::string cursor;
