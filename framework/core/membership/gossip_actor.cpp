@@ -211,7 +211,7 @@ void gossip_actor::flush_actions() {
   update_seed_wait(now);
   inbound_.flush(has_joined(), now);
   send_keyring_updates();
-  if (!changes.empty()) callbacks_.on_members_changed(apply_filter(std::move(changes)));
+  if (!changes.empty()) report_changes(std::move(changes));
   if (callbacks_.on_joined && has_joined()) std::exchange(callbacks_.on_joined, nullptr)();
   if (ready_log_pending_ && has_joined()) {
     ready_log_pending_ = false;
@@ -304,7 +304,13 @@ void gossip_actor::report_observed(std::vector<member> changed, time_point now) 
     const auto reporter = members.find(member.reporter);
     history_.record_observed(member, reporter != members.end() ? reporter->second.name : "", now);
   }
-  callbacks_.on_members_changed(apply_filter(std::move(changed)));
+  report_changes(std::move(changed));
+}
+
+void gossip_actor::report_changes(std::vector<member> changed) {
+  const auto members = apply_filter(std::move(changed));
+  callbacks_.on_members_changed(members);
+  std::erase_if(listeners_, [&](const member_listener& listener) { return !listener(members); });
 }
 
 void gossip_actor::on_handshake(const std::string& cluster) {

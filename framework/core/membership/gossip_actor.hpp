@@ -96,6 +96,10 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
     runtime::counters counters;
   };
   void inspect(std::function<void(report)> on_result);
+  /// Receives members on the event loop, after `on_members_changed`. Returns false to end its subscription.
+  using member_listener = std::function<bool(const std::vector<member>&)>;
+  /// Passes all members to `listener`, and then those that change.
+  void subscribe(member_listener listener);
   /// The result of `history`: the membership events whose sequence number is above its argument `after`, and
   /// the sequence number of the newest event.
   struct event_page {
@@ -156,6 +160,7 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void send_packet(const actions::outgoing_packet& action);
   void send_keyring_updates();
   void negotiate_key();
+  void report_changes(std::vector<member> changed);
   void report_observed(std::vector<member> changed, time_point now);
   void start_join_check(time_point now);
   void join_cluster();
@@ -200,6 +205,7 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   seed_list seeds_;
   event_history history_;
   std::function<void()> on_left_;
+  std::vector<member_listener> listeners_;
   std::multimap<identity, std::function<void(bool)>> address_checks_;  // the callbacks of `check_address`
   ring_buffer<duration> recent_loop_lags_{10};                         // one for each check
   bool ready_log_pending_ = false;  // The node is ready, but has not logged that yet.

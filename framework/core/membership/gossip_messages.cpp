@@ -42,6 +42,9 @@ struct sync_closed {
 struct inspect {
   using response = gossip_actor::report;
 };
+struct subscribe {
+  gossip_actor::member_listener listener;
+};
 struct get_history {
   using response = gossip_actor::event_page;
   std::uint64_t after = 0;
@@ -69,6 +72,7 @@ TROUPE_CAF_ADD_LOCAL_TYPE(troupe_gossip, troupe::membership::messages::seed_reso
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_gossip, troupe::membership::messages::sync_received)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_gossip, troupe::membership::messages::sync_closed)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_gossip, troupe::membership::messages::inspect)
+TROUPE_CAF_ADD_LOCAL_TYPE(troupe_gossip, troupe::membership::messages::subscribe)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_gossip, troupe::membership::messages::get_history)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_gossip, troupe::membership::messages::run_keyring_command)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_gossip, troupe::membership::messages::inspect_keyring)
@@ -107,6 +111,11 @@ caf::behavior gossip_actor::make_behavior(caf::event_based_actor& self) {
       },
       [this](messages::sync_closed& message) { inbound_.on_closed(message.stream_id); },
       [this](messages::inspect&) { return make_report(); },
+      [this](messages::subscribe& message) {
+        // The membership may never change, so this is also where ended subscriptions are removed.
+        std::erase_if(listeners_, [](const member_listener& listener) { return !listener({}); });
+        if (message.listener(make_report().members)) listeners_.push_back(std::move(message.listener));
+      },
       [this](messages::get_history& message) {
         return event_page{history_.events_after(message.after), history_.last_number()};
       },
@@ -160,6 +169,10 @@ void gossip_actor::on_sync_closed(std::uint64_t stream_id) {
 
 void gossip_actor::inspect(std::function<void(report)> on_result) {
   runtime::request(address(), messages::inspect{}, std::move(on_result));
+}
+
+void gossip_actor::subscribe(member_listener listener) {
+  runtime::send(address(), messages::subscribe{std::move(listener)});
 }
 
 void gossip_actor::history(std::uint64_t after, std::function<void(event_page)> on_result) {

@@ -16,19 +16,6 @@ namespace {
 
 constexpr duration join_timeout = 5s, join_poll_interval = 1ms;
 
-member_info member_info_of(const membership::member& member) {
-  member_info info{.id = member.id,
-                   .name = member.name,
-                   .address = member.address,
-                   .zone = member.registration.zone,
-                   .version_label = member.registration.version_label,
-                   .state = member.state,
-                   .mode = member.mode};
-  for (const auto& service : member.registration.services)
-    info.services.push_back({service.name, service.weight, service.readiness});
-  return info;
-}
-
 /// Returns false if the node has stopped. Throws `start_error` if this thread must not wait for the node.
 bool can_inspect(const node_impl& target) {
   const auto problem = target.blocking_call_error();

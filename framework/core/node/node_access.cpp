@@ -10,6 +10,19 @@
 
 namespace troupe {
 
+member_info member_info_of(const membership::member& member) {
+  member_info info{.id = member.id,
+                   .name = member.name,
+                   .address = member.address,
+                   .zone = member.registration.zone,
+                   .version_label = member.registration.version_label,
+                   .state = member.state,
+                   .mode = member.mode};
+  for (const auto& service : member.registration.services)
+    info.services.push_back({service.name, service.weight, service.readiness});
+  return info;
+}
+
 std::vector<membership::member> node_access::members() const { return impl_.inspect_membership().members; }
 
 std::vector<policy_revision> node_access::traffic_policies() const {
@@ -60,6 +73,12 @@ void node_access::extend(const std::function<result<void>(node_impl&)>& add) con
   const std::lock_guard lock(impl_.hosting_mutex);
   if (impl_.stopped()) throw start_error({code::unavailable, "the node is stopping"});
   if (const auto added = add(impl_); !added) throw start_error(added.error());
+}
+
+void node_access::while_running(const std::function<void(managed_node&)>& use) const {
+  const std::lock_guard lock(impl_.running_mutex);
+  if (impl_.stopped()) throw start_error({code::unavailable, "the node is stopping"});
+  use(impl_);
 }
 
 result<void> node_access::host(const interface_descriptor& interface, const service_config& config,

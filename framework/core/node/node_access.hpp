@@ -19,6 +19,8 @@ namespace troupe {
 
 class managed_node;
 
+member_info member_info_of(const membership::member& member);
+
 class node_access {
  public:
   explicit node_access(const node& target) : impl_(*target.impl_) {}
@@ -45,6 +47,9 @@ class node_access {
   /// Calls `add`, which may add extensions and host services, and delays the shutdown until it returns.
   /// Throws `start_error` if `add` fails, or if `node::host` could not be called now.
   void extend(const std::function<result<void>(node_impl&)>& add) const;
+  /// Calls `use`, which must not block, and delays the shutdown until it returns. An actor may call this, at
+  /// any time. Throws `start_error` if the shutdown has begun.
+  void while_running(const std::function<void(managed_node&)>& use) const;
 
   // These two functions host schemas that were loaded at run time. They may be called while the node stops,
   // and then fail with `unavailable`. An interface must stay valid as long as the node, even if it is

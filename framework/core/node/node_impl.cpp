@@ -502,7 +502,7 @@ std::size_t node_impl::stop(stop_mode mode) {
   // A concurrent caller also blocks until shutdown is complete, because it may be about to destroy the node.
   std::call_once(stop_once_, [&] {
     {
-      const std::lock_guard lock(hosting_mutex);
+      const std::scoped_lock lock(hosting_mutex, running_mutex);
       stopped_ = true;
     }
     if (mode == stop_mode::graceful) {

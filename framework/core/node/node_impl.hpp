@@ -100,6 +100,7 @@ class node_impl final : public managed_node {
   std::function<void(const std::string&)> on_stop_request;  // called for the first shutdown request only
   std::string stop_reason;
   std::mutex hosting_mutex;  // while a thread holds it, the shutdown does not begin
+  std::mutex running_mutex;  // likewise, but its holder must not wait for any other thread
 
  private:
   /// Drains the extensions and the requests, and leaves the cluster. Returns the number of requests that

@@ -71,6 +71,10 @@ struct set_fault {
   std::string service;
   admission::injected_fault fault;
 };
+struct find_instances {
+  using response = std::vector<runtime::actor_address>;
+  std::string service;
+};
 struct wind_down {
   time_point deadline{};
   std::shared_ptr<void> pending;
@@ -108,6 +112,7 @@ TROUPE_CAF_ADD_LOCAL_TYPE(troupe_server, troupe::server::messages::host)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_server, troupe::server::messages::set_methods)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_server, troupe::server::messages::set_rate_limiter)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_server, troupe::server::messages::set_fault)
+TROUPE_CAF_ADD_LOCAL_TYPE(troupe_server, troupe::server::messages::find_instances)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_server, troupe::server::messages::wind_down)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_server, troupe::server::messages::instance_started)
 TROUPE_CAF_ADD_LOCAL_TYPE(troupe_server, troupe::server::messages::readiness_changed)

@@ -122,6 +122,15 @@ void server_group::set_fault(const std::string& service, admission::injected_fau
                        [on_applied](const auto& results) { on_applied(results.front()); });
 }
 
+void server_group::find_instances(const std::string& service,
+                                  std::function<void(std::vector<runtime::actor_address>)> on_result) {
+  runtime::request_all(addresses_, messages::find_instances{service}, [on_result](const auto& by_loop) {
+    std::vector<runtime::actor_address> instances;
+    for (const auto& part : by_loop) instances.insert(instances.end(), part.begin(), part.end());
+    on_result(std::move(instances));
+  });
+}
+
 void server_group::on_health_changed(std::size_t loop, const std::string& service,
                                      const service_health& health) {
   const std::lock_guard lock(health_mutex_);

@@ -49,6 +49,11 @@ class server_group {
   void set_fault(const std::string& service, admission::injected_fault fault,
                  std::function<void(result<void>)> on_applied);
 
+  /// Passes the actors of the running instances of `service`. If all have crashed, waits for a restart. The
+  /// list is empty if the service is not hosted, or has stopped.
+  void find_instances(const std::string& service,
+                      std::function<void(std::vector<runtime::actor_address>)> on_result);
+
   /// See the options of the same names in `service_config`.
   struct rate_limit {
     double per_second = 0;

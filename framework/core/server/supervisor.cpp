@@ -61,6 +61,10 @@ caf::behavior supervisor::make_behavior(caf::event_based_actor& self) {
                [&](hosted_service& record) { record.admission.set_rate_limiter(message.limiter); });
       },
       [this](messages::set_fault& message) { return set_fault(message.service, message.fault); },
+      [this](messages::find_instances& message, runtime::responder<messages::find_instances> respond) {
+        instance_queries_.emplace(message.service, std::move(respond));
+        answer_instance_queries();
+      },
       [this](messages::wind_down& message) { wind_down(message.deadline, message.pending); },
       [this](messages::instance_started& message) {
         on_instance_started(*message.service, *message.instance, message.handler);
@@ -147,6 +151,19 @@ void supervisor::on_instance_started(hosted_service& service, service_instance& 
     if (service.admission.phase == phase::starting) service.admission.phase = phase::serving;
   }
   if (service.on_ready) finish_hosting(service);
+  answer_instance_queries();
+}
+
+void supervisor::answer_instance_queries() {
+  std::erase_if(instance_queries_, [this](const auto& query) {
+    const auto* const service = find_service(services_, query.first);
+    if (service != nullptr && !has_running_actor(*service) && !stopping_) return false;
+    std::vector<runtime::actor_address> running;
+    for (std::size_t i = 0; service != nullptr && i < service->instances.size(); ++i)
+      if (const auto& actor = service->instances[i].actor) running.push_back(actor->address());
+    query.second(std::move(running));
+    return true;
+  });
 }
 
 void supervisor::finish_hosting(hosted_service& service) {
@@ -318,6 +335,7 @@ void supervisor::stop() {
       if (instance.actor) instance.actor->request_exit();
     }
   }
+  answer_instance_queries();
 }
 
 bool supervisor::have_all_exited() const {

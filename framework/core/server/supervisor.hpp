@@ -10,6 +10,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -89,6 +90,8 @@ class supervisor {
   /// Otherwise fails the pending `host` call and destroys `service`.
   void handle_failure(hosted_service& service, service_instance& instance, const std::string& reason);
   void on_instance_started(hosted_service& service, service_instance& instance, request_handler* handler);
+  /// A query for a service that is waiting for its restart stays unanswered until then.
+  void answer_instance_queries();
   /// Launches all instances but the first, and completes the pending `host` call.
   void finish_hosting(hosted_service& service);
   void on_readiness_changed(hosted_service& service, service_instance& instance, readiness_status status);
@@ -104,6 +107,7 @@ class supervisor {
   collaborators callbacks_;
   service_table services_;  // Those of `reachable_` that this object supervises.
   service_table reachable_;
+  std::multimap<std::string, std::function<void(std::vector<runtime::actor_address>)>> instance_queries_;
   bool stopping_ = false;
 };
 
