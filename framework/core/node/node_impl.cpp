@@ -218,6 +218,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   router_ = std::make_unique<router::router_group>(*shared, make_router_options(options, *telemetry.spans));
   port = router_->call_channel();
   port->node_name = shared->name;
+  port->log = shared->log;
   port->inherited_metadata = options.inherited_metadata;
   create_gossip(std::move(sockets.udp), std::move(keys));
   create_server(std::move(sockets.tcp));

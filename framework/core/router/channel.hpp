@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/detail/logger.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/time.hpp>
 
@@ -62,6 +63,7 @@ class channel {
   /// The node's name and its option `inherited_metadata`. They are set before the first call and never
   /// change.
   std::string node_name;
+  std::shared_ptr<spdlog::logger> log;
   std::vector<std::string> inherited_metadata;
   policy_directory policies;
 

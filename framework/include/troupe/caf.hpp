@@ -1,15 +1,17 @@
-// Connects Troupe services with ordinary actors of the C++ Actor Framework (CAF). This is the only public
-// header that includes CAF. Link `troupe::caf` to use it. It works with CAF 0.17.6 to 1.x.
+// Connects Troupe with ordinary actors of the C++ Actor Framework (CAF). This is the only public header that
+// includes CAF. Link `troupe::caf` to use it.
 //
-//   const caf::actor adder = node.system().spawn(behavior);
+// `troupe_add_idl(... CAF)` generates a typed actor for each interface, in a header such as
+// "spelling.caf.hpp":
 //
-//   const auto sum = co_await troupe::request<int>(ctx, adder, 1, 2);  // in a handler: ask a CAF actor
-//   troupe::send_response(self, cart.get("ann"));                      // in a CAF actor: call a service
+//   troupe::publish(node, system.spawn(dictionary));  // the actor becomes a replica
+//
+//   const auto checker = troupe::remote_actor<spelling::Dictionary>(node);  // a handle for all replicas
+//   self->request(checker, 5s, spelling::dictionary_check_atom_v, "word").then(...);
 //
 // See framework/docs/guides/caf.md.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <string>
 #include <tuple>
@@ -20,145 +22,137 @@
 #include <caf/actor_cast.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
-#include <caf/allowed_unsafe_message_type.hpp>
-#include <caf/event_based_actor.hpp>
+#include <caf/typed_event_based_actor.hpp>
 
-#include <troupe/client.hpp>
-#include <troupe/combinators.hpp>
-#include <troupe/context.hpp>
-#include <troupe/detail/caf_adapter.hpp>
-#include <troupe/offload.hpp>
-#include <troupe/result.hpp>
-#include <troupe/task.hpp>
-#include <troupe/time.hpp>
-
-/// A response can be part of a CAF message, but only within its process. Since CAF 0.18, each type of
-/// response also needs a type ID.
-template <class... Types>
-struct caf::allowed_unsafe_message_type<troupe::response<Types...>> : std::true_type {};
+#include <troupe/detail/caf_bridge.hpp>
+#include <troupe/member.hpp>
+#include <troupe/node.hpp>
 
 namespace troupe {
 
-namespace detail {
+// --- Typed actors. Unless noted otherwise, these functions are thread-safe and do not block. -------------
 
-/// Maps the types in a CAF response to one value: void, the only type, or a tuple.
-template <class... Values>
-struct caf_response {
-  using type = std::tuple<Values...>;
-};
-template <class Value>
-struct caf_response<Value> {
-  using type = Value;
-};
-template <>
-struct caf_response<> {
-  using type = void;
-};
-template <class... Values>
-using caf_result = result<typename caf_response<Values...>::type>;
-
-/// The type in which an argument is kept until it is sent. C strings are copied.
-template <class Argument>
-using caf_argument = std::conditional_t<std::is_convertible_v<std::decay_t<Argument>, const char*>,
-                                        std::string, std::decay_t<Argument>>;
-
-/// The part of a `requester` that does not depend on the types of the request.
-class requester_base : public caf::event_based_actor {
- protected:
-  requester_base(caf::actor_config& config, const caf::actor& receiver,
-                 std::function<void(troupe::error)> on_failure);
-
-  void finish();
-  void finish_with(const caf::error& failure);
-  void on_exit() override;
-
- private:
-  caf::actor_addr receiver_;
-  std::function<void(troupe::error)> on_failure_;  // null once the request has an outcome
-};
-
-/// The temporary CAF actor that sends one request, and passes the outcome to a handler.
-template <class... Values>
-class requester final : public requester_base {
- public:
-  /// Sends the request from the handler's thread, so that a service's requests arrive in order.
-  template <class Handle, class... Arguments>
-  requester(caf::actor_config& config, const oneshot<caf_result<Values...>>& outcome, const Handle& receiver,
-            std::tuple<Arguments...> message)
-      : requester_base(config, caf::actor_cast<caf::actor>(receiver),
-                       [outcome](troupe::error failure) { outcome.set(std::move(failure)); }) {
-    const auto on_response = [this, outcome](Values... values) {
-      if constexpr (sizeof...(Values) == 0)
-        outcome.set({});
-      else
-        outcome.set(typename caf_response<Values...>::type(std::move(values)...));
-      finish();
-    };
-    // The handler enforces the time limit, because CAF's request timeouts are several times slower.
-    const auto send_request = [&](Arguments&... arguments) {
-      caf_adapter::request(*this, receiver, std::move(arguments)...)
-          .then(on_response, [this](caf::error& failure) { finish_with(failure); });
-    };
-    std::apply(send_request, message);
-  }
-};
-
-/// Stops a `requester` when its handler no longer waits. It holds only a weak reference, so that the
-/// requester notices if the receiver discards the request.
-class requester_guard {
- public:
-  explicit requester_guard(const caf::actor& helper);
-  requester_guard(const requester_guard&) = delete;
-  ~requester_guard();
-
- private:
-  caf::actor_addr helper_;
-};
-
-/// Returns how long a request to a CAF actor may take, which is negative if the deadline has passed.
-duration caf_request_timeout(const context& ctx);
-error caf_timeout_error(duration limit);
-
-template <class... Values, class Handle, class Message>
-task<caf_result<Values...>> await_request(const context& ctx, Handle receiver, Message message) {
-  if (!receiver) co_return error{code::invalid_argument, "the CAF actor handle passed to request() is null"};
-  const auto limit = caf_request_timeout(ctx);
-  if (limit <= duration::zero()) co_return caf_timeout_error(duration::zero());
-  const oneshot<caf_result<Values...>> done;
-  caf::actor_system& system = receiver->home_system();
-  const requester_guard guard(system.spawn<requester<Values...>>(done, receiver, std::move(message)));
-  auto outcome = co_await with_timeout(limit, done).result();
-  if (!outcome) co_return caf_timeout_error(limit);
-  co_return std::move(*outcome);
+/// Makes `actor` this node's replica of a service. `actor` has the generated type, such as
+/// `spelling::DictionaryActor`. For another handle, name the interface: `publish<spelling::Dictionary>(node,
+/// actor)`.
+///
+/// Each admitted call becomes a CAF request. It counts as load until the actor responds, even if its caller
+/// has given up, but for at most 30 s after its deadline. Errors are mapped by `to_call_error`.
+///
+/// The node keeps the actor reachable until it stops. If the actor exits, the replica becomes not ready.
+/// Publishing another actor then makes it ready again, with the first `config`. Requests in flight fail with
+/// UNAVAILABLE, but those that a crashed actor had begun fail with INTERNAL, so that they are not retried.
+///
+/// The first call for a service blocks like `node::host`, so an event-based actor cannot make it. Throws
+/// `start_error` if `node::host` would, if the actor is null, has exited or is a `caf::actor_pool`, or if the
+/// service's previous actor is still alive.
+template <class Interface = void, class Handle>
+requires(!std::is_invocable_v<Handle>) void publish(node& host, const Handle& actor,
+                                                    const service_config& config = {}) {
+  using binding = detail::caf_binding<std::conditional_t<std::is_void_v<Interface>, Handle, Interface>>;
+  detail::publish_as<binding>(host, detail::to_checked_actor<typename binding::actor>(actor), nullptr,
+                              config);
 }
 
-/// Runs `action` on this thread as if no service were running.
-void run_outside_service(function_ref<void()> action);
+/// Publishes the actor that `spawn` returns, and supervises it. If it exits, the service restarts as with
+/// `restart_service`, and calls `spawn` again on one of the node's threads.
+template <class Interface = void, std::invocable Spawn>
+void publish(node& host, Spawn spawn, const service_config& config = {}) {
+  using binding = detail::caf_binding<
+      std::conditional_t<std::is_void_v<Interface>, std::invoke_result_t<Spawn>, Interface>>;
+  const auto checked_spawn = [spawn] { return detail::to_checked_actor<typename binding::actor>(spawn()); };
+  detail::publish_as<binding>(host, checked_spawn(), checked_spawn, config);
+}
 
-/// Returns a call that has failed because its node has stopped.
-call_ptr make_stopped_call();
+/// Returns a typed actor in `system` that makes a call through `stub` for each request. Calls have the
+/// timeout, retries and load balancing of their method. A shorter timeout of the CAF request does not cancel
+/// the call. Use `to_call_error` to read a failure.
+///
+/// The actor outlives any replica. It exits when its last handle is gone. Once the stub's node has stopped,
+/// requests fail with UNAVAILABLE.
+template <class Interface>
+auto remote_actor(caf::actor_system& system, const client<Interface>& stub) {
+  return detail::spawn_proxy(system, stub, node_id());
+}
 
-/// Passes the outcome of a call to `deliver` exactly once. A node that has stopped drops the call's callback,
-/// so the destructor then delivers a failure.
-template <class Response, class Deliver>
-class response_delivery {
- public:
-  explicit response_delivery(Deliver deliver) : deliver_(std::move(deliver)) {}
-  response_delivery(const response_delivery&) = delete;
-  ~response_delivery() {
-    if (!is_delivered_) deliver_(Response(make_stopped_call(), nullptr));
-  }
-  void deliver(Response reply) {
-    is_delivered_ = true;
-    deliver_(std::move(reply));
-  }
+/// Like the function above, in `caller.system()` and for the service that the IDL names.
+template <class Interface>
+auto remote_actor(node& caller) {
+  return remote_actor(caller.system(), caller.client<Interface>());
+}
 
- private:
-  Deliver deliver_;
-  bool is_delivered_ = false;
+/// Returns a typed actor in `host.system()` that stands for the service that `host` itself hosts. Its
+/// requests go to that replica only, and pass through admission control.
+///
+/// The actor exits when an instance of the service or its published actor does, so monitor it to learn of
+/// that. The exit reason is INTERNAL after a crash, and normal if the node has stopped. Call this function
+/// again for the restarted service. Throws `start_error` if the node does not host the service, or is
+/// stopping.
+template <class Interface>
+auto hosted_actor(node& host,
+                  const std::string& service = std::string(client<Interface>::descriptor().service)) {
+  auto& system = host.system();
+  const auto spawn = [&] {
+    return caf::actor_cast<caf::actor>(
+        detail::spawn_proxy(system, host.client<Interface>(service), host.self().node));
+  };
+  return caf::actor_cast<typename detail::caf_binding<Interface>::actor>(
+      detail::find_or_spawn_hosted(host, service, client<Interface>::descriptor().id, spawn));
+}
+
+// --- Errors --------------------------------------------------------------------------------------------
+
+/// Returns an error with which a published actor fails a call, as a handler does with `context::fail`. Its
+/// `code()` is the number of `status`. `code::ok` becomes UNKNOWN.
+caf::error make_error(code status, std::string message, error_details details = {});
+
+/// Returns the failure of the call that produced `failure`, or the arguments of `make_error`. CAF's own
+/// errors get these codes:
+/// - UNAVAILABLE if the receiver has exited, or has discarded its response promise.
+/// - DEADLINE_EXCEEDED if the request has timed out.
+/// - UNIMPLEMENTED if the receiver has no handler for the message.
+/// - INTERNAL if the receiver has thrown an exception, or its response has other types.
+/// - OK if there is no error, and UNKNOWN for any other.
+call_error to_call_error(const caf::error& failure);
+
+// --- Cluster events ------------------------------------------------------------------------------------
+
+/// A node has joined the cluster, or is alive after having been declared dead.
+struct member_up {
+  member_info member;
+};
+/// A node has left or is dead, as `member.state` shows, or a new run of it has replaced it.
+struct member_down {
+  member_info member;
+};
+/// A replica has started to take calls.
+struct replica_up {
+  std::string service;
+  member_info member;
+};
+/// A replica has stopped taking calls: it is not ready, or its node is draining or down.
+struct replica_down {
+  std::string service;
+  member_info member;
 };
 
-}  // namespace detail
+/// Sends `subscriber` a `member_up` for each current member, and then a `member_up` or a `member_down` for
+/// each change that this node sees. The two alternate for each member. The subscription keeps the actor
+/// reachable, and ends when the actor exits or the node stops. Throws `start_error` if the node is stopping.
+template <class Handle>
+void subscribe_to_members(node& observer, const Handle& subscriber) {
+  using required = caf_adapter::typed_actor<caf::result<void>(member_up), caf::result<void>(member_down)>;
+  detail::subscribe_to_members(observer, detail::to_checked_actor<required>(subscriber));
+}
+
+/// Like `subscribe_to_members`, with `replica_up` and `replica_down` for the replicas of `service`.
+template <class Handle>
+void subscribe_to_replicas(node& observer, const std::string& service, const Handle& subscriber) {
+  using required = caf_adapter::typed_actor<caf::result<void>(replica_up), caf::result<void>(replica_down)>;
+  detail::subscribe_to_replicas(observer, service, detail::to_checked_actor<required>(subscriber));
+}
+
+// --- Actors inside a service ---------------------------------------------------------------------------
 
 /// Returns a `fallible` operation that sends `arguments` to the CAF actor `receiver` as a request, and yields
 /// its response. `Values` are the types in the response; several become a `std::tuple`. For a statically
@@ -172,6 +166,7 @@ class response_delivery {
 /// - INTERNAL if the response has other types, or the actor throws an exception.
 /// - DEADLINE_EXCEEDED if no response arrives in time.
 /// - INVALID_ARGUMENT if `receiver` is null.
+/// - The status of an error from `make_error` or `remote_actor`.
 /// - UNKNOWN, with CAF's description, for any other `caf::error` that the actor responds with.
 ///
 /// `receiver` may belong to any actor system in the process. REQUIRES: called from a handler.
@@ -180,25 +175,6 @@ auto request(const context& ctx, const Handle& receiver, Arguments&&... argument
   static_assert(!(std::is_void_v<Values> || ...), "for an empty response, write request() without a type");
   return fallible(detail::await_request<Values...>(
       ctx, receiver, std::tuple<detail::caf_argument<Arguments>...>(std::forward<Arguments>(arguments)...)));
-}
-
-/// Sends the call `outgoing`, and later sends its `response`, followed by copies of `tags`, to `receiver` as
-/// an asynchronous CAF message. `receiver` is an actor handle or `self`. The tags can identify the call.
-///
-/// Exactly one message is sent, also if the call fails or the node has stopped. The call keeps `receiver`
-/// reachable until then, but not its actor system, which must outlive the call. Does not block, and may be
-/// called from any thread.
-template <class Receiver, class Results, class Response, class... Tags>
-void send_response(const Receiver& receiver, call<Results, Response>&& outgoing, Tags... tags) {
-  auto send = [handle = caf::actor_cast<caf::actor>(receiver),
-               ... tags = detail::caf_argument<Tags>(std::move(tags))](Response reply) {
-    caf_adapter::send(handle, std::move(reply), tags...);
-  };
-  const auto delivery =
-      std::make_shared<detail::response_delivery<Response, decltype(send)>>(std::move(send));
-  // Even in a handler, complete the call on the event loop, so that the message does not need the service.
-  detail::run_outside_service(
-      [&] { std::move(outgoing).then([delivery](Response reply) { delivery->deliver(std::move(reply)); }); });
 }
 
 /// Links a service to a CAF actor, like a link between two CAF actors. Make it a member of a service that
@@ -226,3 +202,10 @@ class actor_link {
 };
 
 }  // namespace troupe
+
+CAF_BEGIN_TYPE_ID_BLOCK(troupe_events, troupe::caf_adapter::event_types)
+TROUPE_CAF_ADD_LOCAL_TYPE(troupe_events, troupe::member_up)
+TROUPE_CAF_ADD_LOCAL_TYPE(troupe_events, troupe::member_down)
+TROUPE_CAF_ADD_LOCAL_TYPE(troupe_events, troupe::replica_up)
+TROUPE_CAF_ADD_LOCAL_TYPE(troupe_events, troupe::replica_down)
+CAF_END_TYPE_ID_BLOCK(troupe_events)

@@ -318,6 +318,8 @@ class client_base {
                                 const context* ctx, detail::write_function write_params) const;
 
  private:
+  friend const detail::channel_ptr& channel_of(const client_base& stub) { return stub.channel_; }
+
   detail::channel_ptr channel_;
   std::shared_ptr<const std::string> service_;  // shared with the calls, which may outlive the stub
   metadata_list metadata_;

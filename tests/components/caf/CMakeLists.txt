@@ -1,2 +1,13 @@
-troupe_add_test(caf SOURCES caf_test.cpp LINKS troupe_static_testing troupe_static_caf)
+add_library(troupe_test_ledger STATIC)
+target_link_libraries(troupe_test_ledger PUBLIC troupe_static_troupe)
+troupe_add_idl(troupe_test_ledger ledger.capnp CAF)
+
+troupe_add_test(caf SOURCES caf_test.cpp typed_actors_test.cpp LOOPS
+  LINKS troupe_test_ledger troupe_static_testing troupe_static_caf)
 troupe_add_idl(troupe_test_caf caf.capnp)
+
+troupe_add_tool(troupe_caf_replica SOURCES replica.cpp LINKS troupe_test_ledger troupe_static_caf)
+troupe_skip_optimization(troupe_caf_replica)
+troupe_add_test(caf_failover SOURCES failover_test.cpp LINKS troupe_test_ledger troupe_static_caf)
+add_dependencies(troupe_test_caf_failover troupe_caf_replica)
+target_compile_definitions(troupe_test_caf_failover PRIVATE REPLICA_PATH="$<TARGET_FILE:troupe_caf_replica>")

@@ -1,4 +1,5 @@
-// Tests of troupe/caf.hpp and node::system, and the code in framework/docs/guides/caf.md.
+// Tests of `troupe::request`, `actor_link` and `node::system`, and some of the code in
+// framework/docs/guides/caf.md.
 #include <atomic>
 #include <functional>
 #include <future>
@@ -24,13 +25,7 @@
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 
-using add_response = troupe::response<int>;
-
 #if TROUPE_CAF_VERSION >= 1800
-CAF_BEGIN_TYPE_ID_BLOCK(caf_guide, caf::first_custom_type_id)
-CAF_ADD_TYPE_ID(caf_guide, (add_response))
-CAF_END_TYPE_ID_BLOCK(caf_guide)
-const bool has_registered_types = (caf::init_global_meta_objects<caf::id_block::caf_guide>(), true);
 using typed_adder = caf::typed_actor<caf::result<int>(int, int), caf::result<void>(std::string)>;
 #else
 using typed_adder = caf::typed_actor<caf::replies_to<int, int>::with<int>, caf::reacts_to<std::string>>;
@@ -240,22 +235,6 @@ TEST_CASE("caf: a handler awaits an actor of the application's own actor system"
     CHECK(sum.value() == 3);
   };
   CHECK(fixture.start(body).result().wait());
-}
-
-TEST_CASE_FIXTURE(single_node, "caf: an actor receives each response as a message, also after a stop") {
-  node.host<calculator>({}, &system, [](const caf::actor&) {});
-  REQUIRE(cluster.eventually([&] { return node.explain("math.Calculator"); }));
-  const auto stub = node.client<Calculator>();
-  const caf::scoped_actor self(system);
-  for (int i = 0; i < 3; ++i) troupe::send_response(self, stub.add(i, 10), i, "tag");
-  for (int i = 0; i < 3; ++i)
-    self->receive(
-        [](const add_response& reply, int a, const std::string&) { CHECK(reply.value() == a + 10); });
-
-  node.stop();
-  troupe::send_response(self, stub.add(1, 2));
-  self->receive([](const add_response& reply) { CHECK(reply.error().code == code::unavailable); });
-  CHECK(self->mailbox().empty());
 }
 
 TEST_CASE("caf: if a linked actor dies, calls fail over and the actor is spawned again") {

@@ -8,6 +8,7 @@ troupe_add_tool(capnpc-troupe
     capnp_classes.cpp
     emit.cpp
     emit_actor.cpp
+    emit_caf.cpp
     emit_client.cpp
     emit_service.cpp
     emit_values.cpp

@@ -1,4 +1,4 @@
-# troupe_add_idl(<target> <file.capnp or file.proto>... [IMPORT_DIRS <dir>...] [ZERO_COPY_ONLY]
+# troupe_add_idl(<target> <file.capnp or file.proto>... [IMPORT_DIRS <dir>...] [ZERO_COPY_ONLY] [CAF]
 #                [EXPOSE] [IDEMPOTENT <pattern>...] [TIMEOUT <duration>])
 #
 # Compiles Cap'n Proto schemas into <target>. For cart.capnp, it generates cart.troupe.hpp with the value types, service
@@ -21,6 +21,9 @@
 #
 # ZERO_COPY_ONLY treats the given schemas as if they had $Troupe.zeroCopyOnly, so that their Cap'n Proto classes keep
 # their names. Use it for schemas that you cannot edit, before any call whose schemas import them.
+#
+# CAF also generates cart.caf.hpp, with a CAF typed actor for each interface. Code that includes it must link
+# troupe::caf. See framework/docs/guides/caf.md.
 #
 # A .proto file is first imported into the build directory, together with all files that it imports. EXPOSE, IDEMPOTENT
 # and TIMEOUT are the options of `troupe idl import`. If an import directory has a schema that this command has written,
@@ -124,7 +127,7 @@ endfunction()
 # Deletes the files in <out> that were generated for schemas that have since been moved or removed. The compiler could
 # otherwise find their headers instead of the current ones.
 function(_troupe_idl_remove_stale out)
-  file(GLOB_RECURSE stale "${out}/*.h" "${out}/*.c++" "${out}/*.troupe.?pp")
+  file(GLOB_RECURSE stale "${out}/*.h" "${out}/*.c++" "${out}/*.troupe.?pp" "${out}/*.caf.hpp")
   get_property(outputs GLOBAL PROPERTY "TROUPE_IDL_OUTPUTS ${out}")
   list(REMOVE_ITEM stale ${outputs})
   if(stale)
@@ -186,6 +189,9 @@ function(_troupe_idl_compile name prefix import_dirs)
   endif()
   string(REGEX REPLACE "\\.capnp$" "" stem "${name}")
   set(outputs "${out}/${name}.h" "${out}/${name}.c++" "${out}/${stem}.troupe.hpp" "${out}/${stem}.troupe.cpp")
+  if(arg_CAF)
+    list(APPEND outputs "${out}/${stem}.caf.hpp")
+  endif()
   set_property(GLOBAL APPEND PROPERTY "TROUPE_IDL_OUTPUTS ${out}" ${outputs})
   list(TRANSFORM import_dirs PREPEND "-I")
   cmake_path(GET CAPNPC_CXX_EXECUTABLE PARENT_PATH plugin_directory)  # capnpc-troupe runs it
@@ -197,6 +203,7 @@ function(_troupe_idl_compile name prefix import_dirs)
     OUTPUT ${outputs}
     COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
       --modify "PATH=path_list_prepend:${plugin_directory}" "TROUPE_ZERO_COPY_ONLY=${zero_copy_ids}"
+      "TROUPE_CAF_ACTORS=$<BOOL:${arg_CAF}>"
       "${CAPNP_EXECUTABLE}" compile "-o${plugin}:${out}"
       "--src-prefix=${prefix}" ${import_dirs} "${schema}"
     DEPENDS ${ARGN} troupe::capnpc-troupe
@@ -314,7 +321,7 @@ function(_troupe_idl_add_protos protos)
 endfunction()
 
 function(troupe_add_idl target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "EXPOSE;ZERO_COPY_ONLY" "TIMEOUT" "IMPORT_DIRS;IDEMPOTENT")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "CAF;EXPOSE;ZERO_COPY_ONLY" "TIMEOUT" "IMPORT_DIRS;IDEMPOTENT")
   set(schemas ${arg_UNPARSED_ARGUMENTS})
   if(NOT TARGET ${target})
     message(FATAL_ERROR "troupe_add_idl: target ${target} does not exist; define it before calling troupe_add_idl")

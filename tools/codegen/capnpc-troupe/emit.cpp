@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "emit_actor.hpp"
+#include "emit_caf.hpp"
 #include "emit_client.hpp"
 #include "emit_service.hpp"
 #include "emit_values.hpp"
@@ -98,6 +99,7 @@ std::string finalize(std::string_view text) {
 
 std::string header_path(const schema_file& file) { return stem(file.path) + ".troupe.hpp"; }
 std::string source_path(const schema_file& file) { return stem(file.path) + ".troupe.cpp"; }
+std::string caf_header_path(const schema_file& file) { return stem(file.path) + ".caf.hpp"; }
 
 std::string emit_header(const schema_file& file) {
   std::string text = preamble(file) + "#pragma once\n\n" + emit_includes(file);
@@ -123,6 +125,13 @@ std::string emit_source(const schema_file& file) {
   text += in_namespace("troupe::detail", emit_value_codecs(file.values, file.cpp_namespace));
   text += in_namespace(file, for_interfaces(file, emit_service_source) + emit_actor_source(file));
   return finalize(text + in_namespace("troupe", for_interfaces(file, emit_client_source)));
+}
+
+std::string emit_caf_header(const schema_file& file) {
+  return finalize(preamble(file) + "#pragma once\n\n#include \"" + base_name(header_path(file)) +
+                  "\"\n\n#include <troupe/caf.hpp>\n\n" +
+                  in_namespace(file, for_interfaces(file, emit_caf_actor)) +
+                  in_namespace("troupe::detail", for_interfaces(file, emit_caf_binding)));
 }
 
 }  // namespace troupe::capnpc

@@ -20,8 +20,12 @@ namespace troupe::capnpc {
 std::string header_path(const schema_file& file);
 /// Returns "shop/cart.troupe.cpp" for "shop/cart.capnp".
 std::string source_path(const schema_file& file);
+/// Returns "shop/cart.caf.hpp" for "shop/cart.capnp".
+std::string caf_header_path(const schema_file& file);
 
 std::string emit_header(const schema_file& file);
 std::string emit_source(const schema_file& file);
+/// Returns the CAF typed actors. REQUIRES: the interfaces have value types.
+std::string emit_caf_header(const schema_file& file);
 
 }  // namespace troupe::capnpc

@@ -8,7 +8,8 @@
 // In CMake, use `troupe_add_idl(TARGET cart.capnp)` instead.
 //
 // The environment variable TROUPE_ZERO_COPY_ONLY can list the ids of files, in lowercase hexadecimal, that
-// are treated as if they had `$Troupe.zeroCopyOnly`.
+// are treated as if they had `$Troupe.zeroCopyOnly`. If TROUPE_CAF_ACTORS is 1, the plugin also writes
+// cart.caf.hpp, with a CAF typed actor for each interface.
 //
 // The compiler sends the parsed schema to standard input. If the schema is not valid for Troupe, the plugin
 // prints one line per error to standard error, writes no files, and exits with status 1.
@@ -63,12 +64,19 @@ int generate(int input) {
   edited.setRoot(message.getRoot<capnp::schema::CodeGeneratorRequest>());
   const auto request = edited.getRoot<capnp::schema::CodeGeneratorRequest>();
   if (const auto* const ids = std::getenv("TROUPE_ZERO_COPY_ONLY")) mark_zero_copy_only(request, ids);
-  const auto model = capnpc::read_model(request);
+  auto model = capnpc::read_model(request);
+  const auto* const caf_option = std::getenv("TROUPE_CAF_ACTORS");
+  const bool wants_caf_actors = caf_option != nullptr && std::string_view(caf_option) == "1";
+  for (const auto& file : model.files)
+    if (wants_caf_actors && !file.interfaces.empty() && file.interfaces.front().value_type.empty())
+      model.errors.push_back(file.path +
+                             ": CAF actors need value types; remove $Troupe.zeroCopyOnly, or the option CAF");
   for (const auto& diagnostic : model.errors) std::fprintf(stderr, "%s\n", diagnostic.c_str());
   if (!model.errors.empty()) return 1;
   for (const auto& file : model.files)
     if (!write_file(capnpc::header_path(file), capnpc::emit_header(file)) ||
-        !write_file(capnpc::source_path(file), capnpc::emit_source(file)))
+        !write_file(capnpc::source_path(file), capnpc::emit_source(file)) ||
+        (wants_caf_actors && !write_file(capnpc::caf_header_path(file), capnpc::emit_caf_header(file))))
       return 1;
   const auto generated = capnpc::generate_capnp_classes(request);
   if (!generated) std::fprintf(stderr, "capnpc-troupe: %s\n", generated.error().message.c_str());

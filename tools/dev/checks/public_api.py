@@ -24,7 +24,7 @@ APPLICATIONS = re.compile(r"^(examples|tests/end_to_end/package/outside)/")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)')
 GENERATED = re.compile(r"troupe/(admin|actor_admin|annotations|topics)\.(troupe\.hpp|capnp\.h)$")
 ENTRY_POINTS = re.compile(r"troupe/(troupe|clock|caf|interceptor|virtual_actors|reflection/\w+|testing/\w+)\.hpp$")
-CAF_HEADERS = ("troupe/caf.hpp", "troupe/detail/caf_adapter.hpp")
+CAF_HEADERS = ("troupe/caf.hpp", "troupe/detail/caf_adapter.hpp", "troupe/detail/caf_bridge.hpp")
 PRIVATE_LIBRARIES = re.compile(r"caf/|openssl/|kj/(async|compat/)|capnp/(capability|rpc|ez-rpc)")
 
 # The only header that may name internal classes, which it declares and does not define.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -18,6 +19,7 @@
 #include <caf/sec.hpp>
 #include <caf/send.hpp>
 #include <caf/type_id.hpp>
+#include <caf/typed_actor.hpp>
 
 #include <troupe/detail/sanitizers.hpp>
 
@@ -55,6 +57,13 @@
   CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)          \
   CAF_ADD_TYPE_ID(block, (type))
 
+/// Lets `caf_adapter::make_error` use an enum.
+#if TROUPE_CAF_VERSION >= 1800
+#define TROUPE_CAF_ERROR_CODE_ENUM(type) CAF_ERROR_CODE_ENUM(type)
+#else
+#define TROUPE_CAF_ERROR_CODE_ENUM(type)
+#endif
+
 namespace troupe::caf_adapter {
 
 // --- Message types -------------------------------------------------------------------------------------
@@ -65,7 +74,9 @@ enum first_type_id : caf::type_id_t {
   router_types = 4010,
   server_types = 4040,
   gossip_types = 4100,
-  public_types = 4150,
+  event_types = 4150,
+  error_types = 4160,
+  proxy_types = 4170,
 };
 
 /// Registers a block of type IDs, if this version requires it. No actor system may be running, so initialize
@@ -77,6 +88,21 @@ bool register_types() {
 #endif
   return true;
 }
+
+/// The type by which `caf::typed_actor` describes a message, for a `Function` such as `result<int>(int,
+/// int)`.
+template <class Function>
+struct signature {
+  using type = Function;
+};
+#if TROUPE_CAF_VERSION < 1800
+template <class... Results, class... Arguments>
+struct signature<caf::result<Results...>(Arguments...)> {
+  using type = typename caf::replies_to<Arguments...>::template with<Results...>;
+};
+#endif
+template <class... Functions>
+using typed_actor = caf::typed_actor<typename signature<Functions>::type...>;
 
 // --- Messages and errors -------------------------------------------------------------------------------
 
@@ -108,15 +134,31 @@ auto request(caf::event_based_actor& self, const Handle& receiver, Values&&... v
 inline void set_down_handler(caf::event_based_actor& self, std::function<void(caf::down_msg&)> on_down) {
   self.set_down_handler(std::move(on_down));
 }
+/// Sets the function that receives an error that is not a response. By default, such an error ends the actor.
+inline void set_error_handler(caf::event_based_actor& self, std::function<void(caf::error&)> on_error) {
+  self.set_error_handler(std::move(on_error));
+}
 inline void monitor(caf::event_based_actor& self, const caf::actor& target) { self.monitor(target); }
 inline void demonitor(caf::event_based_actor& self, const caf::actor_addr& target) { self.demonitor(target); }
 #pragma GCC diagnostic pop
 
-inline std::string describe([[maybe_unused]] const caf::actor_system& system, const caf::error& failure) {
-#if TROUPE_CAF_VERSION >= 1800
+inline std::string describe(const caf::error& failure) {
+#if TROUPE_CAF_VERSION < 1800
+  // CAF 0.17 prints only the number of an error.
+  const auto context = failure.context().empty() ? "" : caf::to_string(failure.context());
+  if (failure.category() == caf::atom("system")) return to_string(caf::sec{failure.code()}) + context;
+  if (failure.category() == caf::atom("exit")) return to_string(caf::exit_reason{failure.code()}) + context;
+#endif
   return caf::to_string(failure);
+}
+
+/// Returns an error whose category is the enum `Code`, which has a type ID. `code` must not be 0.
+template <class Code>
+caf::error make_error(Code code, caf::message context) {
+#if TROUPE_CAF_VERSION >= 1800
+  return {code, std::move(context)};
 #else
-  return system.render(failure);
+  return {static_cast<std::uint8_t>(code), caf::atom("troupe"), std::move(context)};
 #endif
 }
 
