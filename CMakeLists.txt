@@ -25,7 +25,10 @@ include(TroupeTargets)
 
 find_package(Threads REQUIRED)
 # Without MODULE, CMAKE_FIND_PACKAGE_PREFER_CONFIG, which Conan sets, would bypass the workarounds in these two modules.
-find_package(CAF 0.17.6...<2 MODULE REQUIRED)
+find_package(CAF 0.17.6...<1.2 MODULE REQUIRED)
+if(CAF_VERSION VERSION_GREATER 0.17.6 AND CAF_VERSION VERSION_LESS 1.1)
+  message(FATAL_ERROR "Troupe works with CAF 0.17.6 and 1.1, but found ${CAF_VERSION}; set CAF_ROOT to one of those")
+endif()
 find_package(CapnProto 0.9.2 MODULE REQUIRED)
 find_package(xxHash REQUIRED)
 find_package(libbacktrace REQUIRED)

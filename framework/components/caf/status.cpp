@@ -15,7 +15,7 @@ enum class caf_status : std::uint8_t {};
 std::string to_string(caf_status status) { return std::string(troupe::to_string(static_cast<code>(status))); }
 
 template <class Inspector>
-auto inspect(Inspector& inspector, caf_status& status) requires(TROUPE_CAF_VERSION >= 1800) {
+auto inspect(Inspector& inspector, caf_status& status) requires(TROUPE_CAF_VERSION >= 10000) {
   return inspector.apply([&] { return to_string(status); }, [](const std::string&) { return false; });
 }
 

@@ -25,7 +25,7 @@
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 
-#if TROUPE_CAF_VERSION >= 1800
+#if TROUPE_CAF_VERSION >= 10000
 using typed_adder = caf::typed_actor<caf::result<int>(int, int), caf::result<void>(std::string)>;
 #else
 using typed_adder = caf::typed_actor<caf::replies_to<int, int>::with<int>, caf::reacts_to<std::string>>;
@@ -224,7 +224,7 @@ TEST_CASE_FIXTURE(single_node, "caf: a request ends on cancellation and leaves n
 TEST_CASE("caf: a handler awaits an actor of the application's own actor system") {
   single_node fixture;
   caf::actor_system_config config;
-#if TROUPE_HAS_TSAN && TROUPE_CAF_VERSION < 1800
+#if TROUPE_HAS_TSAN && TROUPE_CAF_VERSION < 10000
   // ThreadSanitizer cannot see the spinlocks of the default scheduler, because CAF is not instrumented.
   config.set("scheduler.policy", caf::atom("sharing"));
 #endif

@@ -235,7 +235,7 @@ TEST_CASE_FIXTURE(bank_cluster, "caf: a subscriber sees the current members, and
 
 TEST_CASE("caf: actors of the application's own system are published and call, and outlive the node") {
   caf::actor_system_config config;
-#if TROUPE_HAS_TSAN && TROUPE_CAF_VERSION < 1800
+#if TROUPE_HAS_TSAN && TROUPE_CAF_VERSION < 10000
   config.set("scheduler.policy", caf::atom("sharing"));  // see caf_test.cpp
 #endif
   caf::actor_system system(config);  // its destructor waits for all actors, so the node must release them

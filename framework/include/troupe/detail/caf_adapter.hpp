@@ -1,5 +1,5 @@
 // The CAF adapter: everything in Troupe that depends on the version of the C++ Actor Framework. It supports
-// CAF 0.17.6 to 1.x, and needs only CAF's core library. No other file tests the version.
+// CAF 0.17.6 and 1.1, and needs only CAF's core library.
 #pragma once
 
 #include <cstddef>
@@ -35,21 +35,19 @@
 #define TROUPE_CAF_VERSION CAF_VERSION
 #endif
 
-#if TROUPE_CAF_VERSION < 1706 || TROUPE_CAF_VERSION >= 20000
-#error "Troupe supports CAF 0.17.6 to 1.x"
+#if TROUPE_CAF_VERSION != 1706 && TROUPE_CAF_VERSION / 100 != 101
+#error "Troupe works with CAF 0.17.6 and 1.1"
 #endif
 
 #if TROUPE_CAF_VERSION >= 10000
 #include <caf/anon_mail.hpp>
 #include <caf/detail/actor_system_access.hpp>
+#include <caf/init_global_meta_objects.hpp>
 #include <caf/scheduler.hpp>
 #else
 #include <caf/execution_unit.hpp>
 #include <caf/policy/work_sharing.hpp>
 #include <caf/scheduler/coordinator.hpp>
-#endif
-#if TROUPE_CAF_VERSION >= 1800
-#include <caf/init_global_meta_objects.hpp>
 #endif
 
 /// Adds a type that never leaves its process to a block of CAF's type IDs.
@@ -58,7 +56,7 @@
   CAF_ADD_TYPE_ID(block, (type))
 
 /// Lets `caf_adapter::make_error` use an enum.
-#if TROUPE_CAF_VERSION >= 1800
+#if TROUPE_CAF_VERSION >= 10000
 #define TROUPE_CAF_ERROR_CODE_ENUM(type) CAF_ERROR_CODE_ENUM(type)
 #else
 #define TROUPE_CAF_ERROR_CODE_ENUM(type)
@@ -83,7 +81,7 @@ enum first_type_id : caf::type_id_t {
 /// a global variable with the result.
 template <class Block>
 bool register_types() {
-#if TROUPE_CAF_VERSION >= 1800
+#if TROUPE_CAF_VERSION >= 10000
   caf::init_global_meta_objects<Block>();
 #endif
   return true;
@@ -95,7 +93,7 @@ template <class Function>
 struct signature {
   using type = Function;
 };
-#if TROUPE_CAF_VERSION < 1800
+#if TROUPE_CAF_VERSION < 10000
 template <class... Results, class... Arguments>
 struct signature<caf::result<Results...>(Arguments...)> {
   using type = typename caf::replies_to<Arguments...>::template with<Results...>;
@@ -143,7 +141,7 @@ inline void demonitor(caf::event_based_actor& self, const caf::actor_addr& targe
 #pragma GCC diagnostic pop
 
 inline std::string describe(const caf::error& failure) {
-#if TROUPE_CAF_VERSION < 1800
+#if TROUPE_CAF_VERSION < 10000
   // CAF 0.17 prints only the number of an error.
   const auto context = failure.context().empty() ? "" : caf::to_string(failure.context());
   if (failure.category() == caf::atom("system")) return to_string(caf::sec{failure.code()}) + context;
@@ -155,7 +153,7 @@ inline std::string describe(const caf::error& failure) {
 /// Returns an error whose category is the enum `Code`, which has a type ID. `code` must not be 0.
 template <class Code>
 caf::error make_error(Code code, caf::message context) {
-#if TROUPE_CAF_VERSION >= 1800
+#if TROUPE_CAF_VERSION >= 10000
   return {code, std::move(context)};
 #else
   return {static_cast<std::uint8_t>(code), caf::atom("troupe"), std::move(context)};
@@ -165,7 +163,7 @@ caf::error make_error(Code code, caf::message context) {
 /// Returns true if `failure` reports that an actor has discarded its response promise. CAF 0.17 does not
 /// report that.
 inline bool is_broken_promise([[maybe_unused]] const caf::error& failure) {
-#if TROUPE_CAF_VERSION >= 1800
+#if TROUPE_CAF_VERSION >= 10000
   return failure == caf::sec::broken_promise;
 #else
   return false;
@@ -206,7 +204,7 @@ class execution_unit : public scheduling_context {
 /// An actor that is always scheduled through one execution unit, whichever thread sends it a message.
 class bound_actor : public caf::event_based_actor {
  public:
-  using enqueue_result = std::conditional_t<(TROUPE_CAF_VERSION >= 1806), bool, void>;
+  using enqueue_result = std::conditional_t<(TROUPE_CAF_VERSION >= 10000), bool, void>;
 
   bound_actor(caf::actor_config& config, job_handler on_job)
       : event_based_actor(config), unit_(home_system(), std::move(on_job)) {}
@@ -334,14 +332,14 @@ struct observed_policy : caf::policy::work_sharing {
 /// Registers CAF's own message types, if this version requires it. Call it before creating a configuration.
 /// Thread-safe.
 inline void initialize() {
-#if TROUPE_CAF_VERSION >= 1800
+#if TROUPE_CAF_VERSION >= 10000
   [[maybe_unused]] static const bool is_initialized = (caf::core::init_global_meta_objects(), true);
 #endif
 }
 
 /// Starts an actor system. `config` must outlive it.
 inline std::unique_ptr<caf::actor_system> start_system(caf::actor_system_config& config, pool_settings pool) {
-  const std::string prefix = TROUPE_CAF_VERSION >= 1800 ? "caf.scheduler." : "scheduler.";
+  const std::string prefix = TROUPE_CAF_VERSION >= 10000 ? "caf.scheduler." : "scheduler.";
   config.set(prefix + "max-threads", pool.threads);
   config.set(prefix + "max-throughput", pool.max_messages_per_resume);
 #if TROUPE_CAF_VERSION >= 10000

@@ -49,13 +49,13 @@ inline constexpr bool is_local_caf_type = generated_type<T> || requires {
   typename T::is_troupe_atom;
 }
 || is_instance_of<T, box> || std::is_same_v<T, opaque_value> || std::is_same_v<T, std::monostate> ||
-    (TROUPE_CAF_VERSION < 1800 && is_instance_of<T, std::optional>);
+    (TROUPE_CAF_VERSION < 10000 && is_instance_of<T, std::optional>);
 template <class T>
 inline constexpr bool is_local_caf_type<std::vector<T>> = is_local_caf_type<T>;
 template <class Key, class Value>
 inline constexpr bool is_local_caf_type<std::map<Key, Value>> =
     is_local_caf_type<Key> || is_local_caf_type<Value>;
-#if TROUPE_CAF_VERSION >= 1800
+#if TROUPE_CAF_VERSION >= 10000
 template <class T>
 inline constexpr bool is_local_caf_type<std::optional<T>> = is_local_caf_type<T>;
 #endif
