@@ -21,7 +21,7 @@ std::string_view as_text(std::span<const std::byte> bytes) {
 }  // namespace
 
 server_connection::server_connection(net::event_loop& loop, net::owned_fd socket,
-                                     std::optional<net::tls_client_session> tls,
+                                     std::optional<http::tls_client_session> tls,
                                      std::function<void(server_connection&)> on_changed)
     : watched_fd(loop, std::move(socket)),
       session([this] { flush_soon(); }),

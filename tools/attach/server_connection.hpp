@@ -8,8 +8,8 @@
 #include <string>
 
 #include "http/codec/http2_client_session.hpp"
+#include "http/tls_client.hpp"
 #include "net/tcp_transport_socket.hpp"
-#include "net/tls_client.hpp"
 #include "net/watched_fd.hpp"
 
 namespace troupe::attach {
@@ -19,7 +19,7 @@ class server_connection final : public net::watched_fd {
  public:
   /// `socket` is connecting. `on_changed` is called when the session becomes usable, stops being so, or
   /// closes.
-  server_connection(net::event_loop& loop, net::owned_fd socket, std::optional<net::tls_client_session> tls,
+  server_connection(net::event_loop& loop, net::owned_fd socket, std::optional<http::tls_client_session> tls,
                     std::function<void(server_connection&)> on_changed);
 
   void close(std::string_view reason);
@@ -35,7 +35,7 @@ class server_connection final : public net::watched_fd {
   void flush();
 
   net::tcp_transport_socket transport_;
-  std::optional<net::tls_client_session> tls_;
+  std::optional<http::tls_client_session> tls_;
   std::function<void(server_connection&)> on_changed_;
   std::string output_;  // what the socket has not accepted yet
   bool is_handshaking_ = tls_.has_value(), is_flush_posted_ = false, was_usable_ = false;

@@ -39,8 +39,8 @@ result<std::vector<net::socket_address>> look_up(const std::string& address) {
   return found;
 }
 
-result<net::tls_client_config> read_tls_files(const options& config) {
-  return net::tls_client_config::read(config.server_ca, {config.client_certificate, config.client_key});
+result<http::tls_client_config> read_tls_files(const options& config) {
+  return http::tls_client_config::read(config.server_ca, {config.client_certificate, config.client_key});
 }
 
 }  // namespace
@@ -108,7 +108,7 @@ void upstream::dial() {
   net::owned_fd socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (socket.get() < 0 || (::connect(socket.get(), address.get(), address.size) != 0 && errno != EINPROGRESS))
     return on_dial_failed(net::describe_errno(errno));
-  std::optional<net::tls_client_session> tls;
+  std::optional<http::tls_client_session> tls;
   if (const auto name = split_host_port(authority); tls_)
     tls.emplace(*tls_, name ? name->host : authority).offer_http2();
   connections_.push_back(std::make_unique<server_connection>(loop_, std::move(socket), std::move(tls),

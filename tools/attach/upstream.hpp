@@ -69,7 +69,7 @@ class upstream {
 
   const options& config_;
   net::event_loop& loop_;
-  std::optional<net::tls_client_config> tls_;
+  std::optional<http::tls_client_config> tls_;
   std::vector<net::socket_address> addresses_;  // The first one is tried first.
   std::vector<std::unique_ptr<server_connection>> connections_;
   server_connection* dialing_ = nullptr;

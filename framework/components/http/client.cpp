@@ -59,7 +59,7 @@ class blocking_connection {
     return outcome;
   }
 
-  result<void> start_tls(const net::tls_client_config& config, const std::string& host) {
+  result<void> start_tls(const tls_client_config& config, const std::string& host) {
     tls_.emplace(config, host);
     while (true) {
       const auto is_complete = tls_->continue_handshake();
@@ -149,7 +149,7 @@ class blocking_connection {
   const std::stop_token stop_;
   net::owned_fd socket_;
   std::optional<net::tcp_transport_socket> transport_;
-  std::optional<net::tls_client_session> tls_;
+  std::optional<tls_client_session> tls_;
   std::array<std::byte, response_parser::max_input_bytes> buffer_{};
 };
 

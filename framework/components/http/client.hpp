@@ -12,8 +12,8 @@
 #include <troupe/time.hpp>
 
 #include "http/codec/client_codec.hpp"
+#include "http/tls_client.hpp"
 #include "net/socket.hpp"
-#include "net/tls_client.hpp"
 
 namespace troupe::http {
 
@@ -24,8 +24,7 @@ class client {
 
   /// `timeout` covers a whole request, including its DNS lookup, and `max_body_bytes` limits the body of its
   /// response.
-  client(net::tls_client_config tls, duration timeout, std::size_t max_body_bytes,
-         resolver lookup = net::resolve)
+  client(tls_client_config tls, duration timeout, std::size_t max_body_bytes, resolver lookup = net::resolve)
       : tls_(std::move(tls)), timeout_(timeout), max_body_bytes_(max_body_bytes), lookup_(lookup) {}
 
   /// Blocks until the response has arrived, so it must not run on an event loop.
@@ -36,7 +35,7 @@ class client {
   result<received_response> send(const outgoing_request& request, const std::stop_token& stop = {}) const;
 
  private:
-  net::tls_client_config tls_;
+  tls_client_config tls_;
   duration timeout_;
   std::size_t max_body_bytes_;
   resolver lookup_;

@@ -41,7 +41,7 @@ std::string_view as_text(std::span<const std::byte> bytes) {
 }  // namespace
 
 connection::connection(owner& parent, shared_state& shared, connection_id number, net::owned_fd socket,
-                       const net::tls_server_config* tls, std::unique_ptr<connection_handler> handler)
+                       const tls_server_config* tls, std::unique_ptr<connection_handler> handler)
     : watched_fd(shared.loop, std::move(socket)),
       owner_(parent),
       shared_(shared),

@@ -15,8 +15,8 @@
 
 #include "http/codec/buffers.hpp"
 #include "http/codec/session.hpp"
+#include "http/tls_server.hpp"
 #include "net/event_loop.hpp"
-#include "net/tls_server.hpp"
 #include "net/watched_fd.hpp"
 
 namespace troupe::http {
@@ -28,7 +28,7 @@ using connection_id = std::uint64_t;
 class connection_handler : public session_handler {
  public:
   /// Called after a successful TLS handshake, before the first request.
-  virtual void on_tls_established(const net::tls_server_session& tls) = 0;
+  virtual void on_tls_established(const tls_server_session& tls) = 0;
   /// Called if the TLS handshake has failed, with the error of `tls_server_session::handshake`.
   virtual void on_tls_failed(const error& reason) = 0;
   /// Called when a step of the TLS handshake has to wait for those of other connections.
@@ -76,7 +76,7 @@ class connection final : public net::watched_fd {
 
   /// `parent` and `shared` must exist until the connection has closed. See `server::add_connection`.
   connection(owner& parent, shared_state& shared, connection_id number, net::owned_fd socket,
-             const net::tls_server_config* tls, std::unique_ptr<connection_handler> handler);
+             const tls_server_config* tls, std::unique_ptr<connection_handler> handler);
 
   connection_id id() const { return id_; }
   void open() { settle(); }
@@ -131,7 +131,7 @@ class connection final : public net::watched_fd {
   shared_state& shared_;
   connection_id id_;
   std::unique_ptr<net::transport_socket> transport_;
-  std::optional<net::tls_server_session> tls_;
+  std::optional<tls_server_session> tls_;
   std::unique_ptr<connection_handler> handler_;
   std::unique_ptr<session> session_;
   flat_buffer first_bytes_;  // while detecting

@@ -25,7 +25,7 @@ server::~server() {
   shared_.loop.dispose(std::move(timer_));
 }
 
-void server::add_connection(connection_id id, net::owned_fd socket, const net::tls_server_config* tls,
+void server::add_connection(connection_id id, net::owned_fd socket, const tls_server_config* tls,
                             std::unique_ptr<connection_handler> handler) {
   auto& added = open_[id];
   TROUPE_INVARIANT(added == nullptr);

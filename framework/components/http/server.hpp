@@ -28,7 +28,7 @@ class server final : private connection::owner {
 
   /// Serves an accepted, non-blocking socket. `id` must be unique. If `tls` is null, the connection is
   /// cleartext. `tls` need not outlive the call.
-  void add_connection(connection_id id, net::owned_fd socket, const net::tls_server_config* tls,
+  void add_connection(connection_id id, net::owned_fd socket, const tls_server_config* tls,
                       std::unique_ptr<connection_handler> handler);
   /// Closes a connection immediately, and destroys its handlers. Ignores an unknown `id`. Must not be called
   /// from a handler.

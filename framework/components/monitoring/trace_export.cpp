@@ -27,7 +27,7 @@ bool is_retryable(unsigned status) {
 }
 
 http::client make_collector_client(const trace_export_settings& settings) {
-  auto tls = net::tls_client_config::read(settings.certificate_authority);
+  auto tls = http::tls_client_config::read(settings.certificate_authority);
   if (!tls) throw std::runtime_error("option tracing.otlp_certificate_authority: " + tls.error().message);
   return {*std::move(tls), settings.timeout, max_collector_response_bytes};
 }

@@ -1,5 +1,5 @@
-// The TLS state of one connection to a peer outside the cluster. It is the part that tls_server.hpp and
-// tls_client.hpp share, and performs no I/O; the caller transfers the encrypted bytes.
+// The TLS state of one connection to a peer outside the cluster. It is the part that http/tls_server.hpp and
+// http/tls_client.hpp share, and performs no I/O; the caller transfers the encrypted bytes.
 #pragma once
 
 #include <cstddef>

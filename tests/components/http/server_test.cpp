@@ -92,7 +92,9 @@ struct server_fixture : net::loop_fixture {
       return fixture.application.on_request(new_exchange);
     }
     std::string describe_rejection(unsigned, std::string_view) override { return "{}"; }
-    void on_tls_established(const net::tls_server_session&) override { fixture.handshakes += "established "; }
+    void on_tls_established(const http::tls_server_session&) override {
+      fixture.handshakes += "established ";
+    }
     void on_tls_failed(const error&) override { fixture.handshakes += "failed "; }
     server_fixture& fixture;
   };
@@ -106,20 +108,20 @@ struct server_fixture : net::loop_fixture {
     on_loop([] {});  // Wait until the loop has deleted the connections.
   }
 
-  socket_client connect(const net::tls_server_config* tls = nullptr) {
+  socket_client connect(const http::tls_server_config* tls = nullptr) {
     socket_client client(listening.bound);
     accept(tls);
     return client;
   }
   /// Sends `request` with `sender`, and serves its connection.
   result<received_response> exchange_with(const http::client& sender, const outgoing_request& request,
-                                          const net::tls_server_config* tls = nullptr,
+                                          const http::tls_server_config* tls = nullptr,
                                           const std::stop_token& stop = {}) {
     auto response = std::async(std::launch::async, [&] { return sender.send(request, stop); });
     accept(tls);
     return response.get();
   }
-  void accept(const net::tls_server_config* tls) {
+  void accept(const http::tls_server_config* tls) {
     pollfd pending{.fd = listening.fd.get(), .events = POLLIN, .revents = 0};
     REQUIRE(::poll(&pending, 1, 20'000) == 1);
     net::socket_address peer;
@@ -144,13 +146,13 @@ struct server_fixture : net::loop_fixture {
   std::string handshakes;
 };
 
-net::tls_server_config make_tls_config() {
+http::tls_server_config make_tls_config() {
   const auto certificate = test::test_certificate::root();
   test::secret_volume volume;
   volume.update(certificate.key_pem, certificate.pem, "");
   auto files = volume.files();
   files.authority.clear();
-  return net::tls_server_config::read(files, "").value();
+  return http::tls_server_config::read(files, "").value();
 }
 
 std::string closing_post(const std::string& target, const std::string& body) {
@@ -253,7 +255,7 @@ TEST_CASE("the server closes the connections of clients that stall") {
 
 TEST_CASE_FIXTURE(server_fixture,
                   "the client limits the size and the time of a response, and can be stopped") {
-  const auto trust = net::tls_client_config::read("").value();
+  const auto trust = http::tls_client_config::read("").value();
   const auto origin = "http://" + to_string(listening.bound);
   const http::client patient(trust, 20s, 1 << 20), impatient(trust, 300ms, 1 << 20);
   const std::string large(1 << 20, 'x');
@@ -275,8 +277,8 @@ TEST_CASE_FIXTURE(server_fixture, "the client accepts only a trusted certificate
     test::secret_volume volume;
     volume.update(presented.key_pem, presented.pem, authority.pem);
     const auto files = volume.files();
-    const auto tls = net::tls_server_config::read({files.certificate, files.key, ""}, "lab").value();
-    const http::client sender(net::tls_client_config::read(trusts_authority ? files.authority : "").value(),
+    const auto tls = http::tls_server_config::read({files.certificate, files.key, ""}, "lab").value();
+    const http::client sender(http::tls_client_config::read(trusts_authority ? files.authority : "").value(),
                               20s, 1 << 20);
     const std::string body(100'000, 'x');
     const auto url = "https://" + host + ":" + std::to_string(listening.bound.port) + "/echo";
@@ -297,7 +299,8 @@ TEST_CASE("the client's timeout and cancellation cover a DNS lookup that hangs")
     std::this_thread::sleep_for(std::chrono::hours(1));
     return std::vector<endpoint>();
   };
-  const client impatient(net::tls_client_config::read("").value(), std::chrono::milliseconds(50), 1024, hang);
+  const client impatient(http::tls_client_config::read("").value(), std::chrono::milliseconds(50), 1024,
+                         hang);
   CHECK(impatient.send({"http://keys.test/", {}}).error().code == code::deadline_exceeded);
   std::stop_source cancellation;
   cancellation.request_stop();

@@ -44,7 +44,7 @@ error keys_unavailable() {
 jwt_authenticator::jwt_authenticator(const jwt_issuer& config, managed_node& node)
     : config_(config), node_(node) {
   if (parse_http_url(config.jwks))
-    client_.emplace(net::tls_client_config::read("").value(), key_download_timeout, max_key_set_bytes);
+    client_.emplace(http::tls_client_config::read("").value(), key_download_timeout, max_key_set_bytes);
   else if (const auto loaded = install_keys(read_key_file()); !loaded)
     throw std::runtime_error(loaded.error().message);
 }

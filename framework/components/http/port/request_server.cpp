@@ -95,7 +95,7 @@ class request_server::connection final : public connection_handler {
     return is_guess ? close_reason_.value_or(reported) : reported;
   }
 
-  void on_tls_established(const net::tls_server_session& tls) override {
+  void on_tls_established(const tls_server_session& tls) override {
     if (!tls.peer()) return;
     info_.certificate_principal = short_name(tls.peer()->identity);
     constexpr std::int64_t max_expiry = duration::max() / 2s;  // A certificate may last until the year 9999.

@@ -14,19 +14,19 @@ server_certificate::server_certificate(const gateway::options& config, managed_n
   if (!files_.authority.empty() && node_.shared->cluster.empty())
     throw std::runtime_error(
         "gateway.client_ca needs the cluster's name to verify client certificates; set the option 'cluster'");
-  auto loaded = net::tls_server_config::read(files_, node_.shared->cluster);
+  auto loaded = tls_server_config::read(files_, node_.shared->cluster);
   if (!loaded) throw std::runtime_error(loaded.error().message);
   install(*std::move(loaded));
 }
 
-void server_certificate::install(net::tls_server_config loaded) {
+void server_certificate::install(tls_server_config loaded) {
   client_authorities_.assign(loaded.trust_anchors());
   const std::lock_guard lock(mutex_);
-  tls_ = std::make_shared<const net::tls_server_config>(std::move(loaded));
+  tls_ = std::make_shared<const tls_server_config>(std::move(loaded));
   node_.certificates.set("gateway.certificate", tls_->validity());
 }
 
-std::shared_ptr<const net::tls_server_config> server_certificate::current() {
+std::shared_ptr<const tls_server_config> server_certificate::current() {
   const std::lock_guard lock(mutex_);
   return tls_;
 }
@@ -36,7 +36,7 @@ task<> server_certificate::run() {
     co_await sleep(credential_reload_interval);
     auto version = security::version_of(files_);
     if (version == loaded_version_) continue;
-    auto loaded = net::tls_server_config::read(files_, node_.shared->cluster);
+    auto loaded = tls_server_config::read(files_, node_.shared->cluster);
     if (loaded) {
       install(*std::move(loaded));
       loaded_version_ = std::move(version);

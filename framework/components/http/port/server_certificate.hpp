@@ -8,7 +8,7 @@
 #include <troupe/time.hpp>
 
 #include "http/port/credential_set.hpp"
-#include "net/tls_server.hpp"
+#include "http/tls_server.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/config/gateway_options.hpp"
 
@@ -26,19 +26,19 @@ class server_certificate {
   task<> run();
   /// Holds the valid values of `net::certified_peer::trust_anchor`.
   const credential_set& client_authorities() const { return client_authorities_; }
-  std::shared_ptr<const net::tls_server_config> current();
+  std::shared_ptr<const tls_server_config> current();
   /// Logs a warning about a rejected client certificate, at most once every ten seconds.
   void log_rejection(const error& reason);
 
  private:
-  void install(net::tls_server_config loaded);
+  void install(tls_server_config loaded);
 
   const security::certificate_files files_;
   managed_node& node_;
   std::string loaded_version_, reload_error_;
   credential_set client_authorities_;
   std::mutex mutex_;  // guards the following members
-  std::shared_ptr<const net::tls_server_config> tls_;
+  std::shared_ptr<const tls_server_config> tls_;
   time_point next_warning_{};
 };
 

@@ -6,14 +6,14 @@
 
 #include "net/tls_session.hpp"
 
-namespace troupe::net {
+namespace troupe::http {
 
 /// The root certificates that a client trusts. Copies are cheap. Thread-safe.
 class tls_client_config {
  public:
   /// Trusts the certificates in the PEM file `authority_path`, or the system's if the path is empty. Presents
   /// the certificate in `own`, if it names one. Errors: those of `security::read_authorities`,
-  /// `security::read_key_pair` and `present_certificate`.
+  /// `security::read_key_pair` and `net::present_certificate`.
   static result<tls_client_config> read(const std::string& authority_path,
                                         const security::certificate_files& own = {});
 
@@ -22,7 +22,7 @@ class tls_client_config {
   std::shared_ptr<ssl_ctx_st> context_;
 };
 
-class tls_client_session : public tls_session {
+class tls_client_session : public net::tls_session {
  public:
   /// The handshake fails unless the server has a trusted certificate for `host`, a DNS name or an IP address.
   /// `config` need not outlive the session. REQUIRES: `host` is not empty, and has no null byte.
@@ -33,4 +33,4 @@ class tls_client_session : public tls_session {
   using tls_session::continue_handshake;
 };
 
-}  // namespace troupe::net
+}  // namespace troupe::http

@@ -12,7 +12,7 @@
 
 #include "net/tls_session.hpp"
 
-namespace troupe::net {
+namespace troupe::http {
 
 /// The TLS configuration that all connections of a server share. Copies are cheap. Thread-safe.
 class tls_server_config {
@@ -22,7 +22,7 @@ class tls_server_config {
   /// file if a file cannot be loaded, and `invalid_argument` if the server's certificate has expired.
   static result<tls_server_config> read(const security::certificate_files& files, std::string cluster);
 
-  /// Returns the CAs of the clients; see `trust_anchor_of`.
+  /// Returns the CAs of the clients; see `net::trust_anchor_of`.
   const std::set<std::string>& trust_anchors() const { return trust_anchors_; }
   /// Returns the validity period of the server's own certificate.
   security::validity_period validity() const;
@@ -34,7 +34,7 @@ class tls_server_config {
   std::set<std::string> trust_anchors_;
 };
 
-class tls_server_session : public tls_session {
+class tls_server_session : public net::tls_session {
  public:
   /// `config` need not outlive the session.
   explicit tls_server_session(const tls_server_config& config);
@@ -49,11 +49,11 @@ class tls_server_session : public tls_session {
   std::string_view protocol() const;
   /// The client's identity after the handshake. Empty only if the server does not require client
   /// certificates.
-  const std::optional<certified_peer>& peer() const { return peer_; }
+  const std::optional<net::certified_peer>& peer() const { return peer_; }
 
  private:
   std::string cluster_;
-  std::optional<certified_peer> peer_;
+  std::optional<net::certified_peer> peer_;
 };
 
-}  // namespace troupe::net
+}  // namespace troupe::http

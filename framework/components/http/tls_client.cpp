@@ -1,18 +1,18 @@
-#include "net/tls_client.hpp"
+#include "http/tls_client.hpp"
 
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-namespace troupe::net {
+namespace troupe::http {
 
 result<tls_client_config> tls_client_config::read(const std::string& authority_path,
                                                   const security::certificate_files& own) {
   tls_client_config config;
-  config.context_ = make_tls_context(side::dialing);
+  config.context_ = net::make_tls_context(net::side::dialing);
   if (!own.certificate.empty()) {
     const auto pair = security::read_key_pair(own);
     if (!pair) return pair.error();
-    if (const auto presented = present_certificate(*config.context_, *pair); !presented)
+    if (const auto presented = net::present_certificate(*config.context_, *pair); !presented)
       return presented.error();
   }
   if (authority_path.empty()) {
@@ -22,12 +22,12 @@ result<tls_client_config> tls_client_config::read(const std::string& authority_p
   }
   const auto authorities = security::read_authorities(authority_path);
   if (!authorities) return authorities.error();
-  require_peer_certificate(*config.context_, *authorities);
+  net::require_peer_certificate(*config.context_, *authorities);
   return config;
 }
 
 tls_client_session::tls_client_session(const tls_client_config& config, const std::string& host)
-    : tls_session(config.context_, side::dialing) {
+    : tls_session(config.context_, net::side::dialing) {
   auto* const checks = SSL_get0_param(native());
   if (X509_VERIFY_PARAM_set1_ip_asc(checks, host.c_str()) == 1) return;
   X509_VERIFY_PARAM_set_hostflags(checks, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
@@ -42,4 +42,4 @@ void tls_client_session::offer_http2() {
   TROUPE_INVARIANT(SSL_set_alpn_protos(native(), protocols, sizeof protocols) == 0);
 }
 
-}  // namespace troupe::net
+}  // namespace troupe::http

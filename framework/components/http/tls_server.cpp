@@ -1,4 +1,4 @@
-#include "net/tls_server.hpp"
+#include "http/tls_server.hpp"
 
 #include <cstring>
 
@@ -6,7 +6,7 @@
 
 #include "base/same_cluster.hpp"
 
-namespace troupe::net {
+namespace troupe::http {
 
 namespace {
 
@@ -28,12 +28,12 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
   if (!key_pair) return key_pair.error();
   tls_server_config config;
   config.cluster_ = std::move(cluster);
-  config.context_ = make_tls_context(side::accepting);
+  config.context_ = net::make_tls_context(net::side::accepting);
   auto* const context = config.context_.get();
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_alpn_select_cb(context, select_protocol, nullptr);
-  if (const auto loaded = present_certificate(*context, *key_pair); !loaded)
+  if (const auto loaded = net::present_certificate(*context, *key_pair); !loaded)
     return error{loaded.error().code,
                  "cannot use the certificate " + files.certificate + ": " + loaded.error().message};
   if (X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(context))) <= 0)
@@ -42,8 +42,8 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
 
   const auto authorities = security::read_authorities(files.authority);
   if (!authorities) return authorities.error();
-  require_peer_certificate(*context, *authorities);
-  for (const auto& authority : *authorities) config.trust_anchors_.insert(trust_anchor_of(*authority));
+  net::require_peer_certificate(*context, *authorities);
+  for (const auto& authority : *authorities) config.trust_anchors_.insert(net::trust_anchor_of(*authority));
   // Disable session tickets, because a resumed session would skip the verification of the client's chain.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context, 0);
@@ -55,7 +55,7 @@ security::validity_period tls_server_config::validity() const {
 }
 
 tls_server_session::tls_server_session(const tls_server_config& config)
-    : tls_session(config.context_, side::accepting), cluster_(config.cluster_) {}
+    : tls_session(config.context_, net::side::accepting), cluster_(config.cluster_) {}
 
 void tls_server_session::enable_alpn(const char* protocols) {
   TROUPE_INVARIANT(SSL_set_app_data(native(), const_cast<char*>(protocols)) == 1);
@@ -71,7 +71,7 @@ std::string_view tls_server_session::protocol() const {
 result<bool> tls_server_session::handshake() {
   if (auto is_complete = continue_handshake(); !is_complete || !*is_complete) return is_complete;
   if (SSL_get_verify_mode(native()) == SSL_VERIFY_NONE) return true;
-  auto peer = identify_peer(*native());
+  auto peer = net::identify_peer(*native());
   if (!peer) return peer.error();
   if (const auto cluster_check = check_same_cluster(peer->identity, cluster_); !cluster_check)
     return error{code::unauthenticated, cluster_check.error().message};
@@ -79,4 +79,4 @@ result<bool> tls_server_session::handshake() {
   return true;
 }
 
-}  // namespace troupe::net
+}  // namespace troupe::http
