@@ -18,7 +18,7 @@ troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net tr
   troupe_server troupe_wire)
 # These modules are not on the hot path of a call.
 troupe_optimize_lightly(troupe_base_os troupe_net_security troupe_membership troupe_membership_codec
-  troupe_membership_encryption troupe_membership_swim troupe_node troupe_node_admin troupe_node_admin_cluster_view
+  troupe_membership_encryption troupe_membership_swim troupe_node troupe_node_admin troupe_cluster_view troupe_cluster_view_core
   troupe_node_config troupe_node_logging troupe_virtual_actors_hosting troupe_virtual_actors_storage troupe_monitoring
   troupe_dashboard_core troupe_traffic_policy troupe_wire_schemas troupe_node_versions)
 
@@ -108,7 +108,7 @@ troupe_add_component(virtual_actors
 troupe_add_component(http MODULES http_port http http_codec)
 troupe_add_component(monitoring MODULES monitoring)
 troupe_add_component(gateway MODULES gateway gateway_protobuf)
-troupe_add_component(dashboard MODULES dashboard dashboard_core)
+troupe_add_component(dashboard MODULES dashboard dashboard_core cluster_view cluster_view_core)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres)
 troupe_add_component(testing MODULES testing)

@@ -24,7 +24,7 @@ troupe_add_fuzzer(http troupe_http_codec)
 troupe_add_fuzzer(jwt troupe_static_gateway nlohmann_json::nlohmann_json OpenSSL::Crypto)
 troupe_add_fuzzer(record troupe_virtual_actors_records)
 troupe_add_fuzzer(schema troupe_static_gateway nlohmann_json::nlohmann_json)
-troupe_add_fuzzer(status troupe_dashboard_core troupe_static_troupe nlohmann_json::nlohmann_json)
+troupe_add_fuzzer(status troupe_cluster_view troupe_dashboard_core troupe_static_troupe nlohmann_json::nlohmann_json)
 troupe_add_fuzzer(traffic_policy troupe_node_config)
 
 # The schemas have no services, so their code needs only the codec.

@@ -7,9 +7,9 @@
 
 #include <capnp/serialize.h>
 
+#include "cluster_view/status_reader.hpp"
 #include "components/dashboard/core/fake_cluster.hpp"
 #include "expect.hpp"
-#include "node/admin/status_reader.hpp"
 #include "wire/kj_errors.hpp"
 
 namespace {

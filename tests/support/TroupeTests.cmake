@@ -61,6 +61,7 @@ function(troupe_add_test name)
     troupe_skip_optimization(${target})
   endif()
   if(arg_LINKS MATCHES "troupe_static_")
+    target_link_libraries(${target} PRIVATE troupe_cluster_view)  # for support/service_metrics.hpp
     troupe_use_precompiled(troupe_component_test_headers ${target})
   else()
     troupe_use_precompiled(troupe_module_test_headers ${target})

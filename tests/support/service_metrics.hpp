@@ -6,7 +6,7 @@
 #include <troupe/admin.troupe.hpp>
 #include <troupe/node.hpp>
 
-#include "node/admin/status_reader.hpp"
+#include "cluster_view/status_reader.hpp"
 
 namespace troupe::test {
 

@@ -96,7 +96,7 @@ troupe_add_cli_program(troupe_command
     ${command_sources}
     "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp"
     "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp"
-  LINKS troupe_chart troupe_scenario_reader troupe_traffic)
+  LINKS troupe_cluster_view troupe_chart troupe_scenario_reader troupe_traffic)
 set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe)
 
 if(TARGET troupe_static_gateway)

@@ -4,8 +4,8 @@
 #include <optional>
 #include <thread>
 
+#include "cluster_view/status_reader.hpp"
 #include "fan_out.hpp"
-#include "node/admin/status_reader.hpp"
 
 namespace troupe::command {
 

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "cluster_view/core/node_status.hpp"
 #include "connection.hpp"
-#include "node/admin/cluster_view/node_status.hpp"
 #include "output.hpp"
 
 namespace troupe::command {

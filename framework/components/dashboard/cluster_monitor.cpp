@@ -18,6 +18,7 @@
 #include <troupe/task.hpp>
 #include <troupe/timer.hpp>
 
+#include "cluster_view/status_reader.hpp"
 #include "dashboard/core/cluster_history.hpp"
 #include "dashboard/core/problem.hpp"
 #include "dashboard/core/views.hpp"
@@ -28,7 +29,6 @@
 #include "http/port/port_state.hpp"
 #include "net/event_loop.hpp"
 #include "node/admin/managed_node.hpp"
-#include "node/admin/status_reader.hpp"
 #include "router/outgoing_call.hpp"
 #include "runtime/clock.hpp"
 

@@ -9,8 +9,8 @@
 
 #include <troupe/admin.troupe.hpp>
 
+#include "cluster_view/status_reader.hpp"
 #include "core/api/lab.hpp"
-#include "node/admin/status_reader.hpp"
 #include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
 

@@ -1,7 +1,7 @@
 # The demo executable, which tools/demo builds and runs.
 troupe_add_tool(troupe-demo
   SOURCES incidents.cpp live_view.cpp main.cpp output.cpp report.cpp fixture.cpp tick_reader.cpp
-  LINKS local_cluster troupe_load CLI11::CLI11 nlohmann_json::nlohmann_json)
+  LINKS local_cluster troupe_cluster_view troupe_load CLI11::CLI11 nlohmann_json::nlohmann_json)
 troupe_optimize_lightly(troupe-demo)
 # Reuse the object files of the examples' stubs. Linking their libraries would pull in the shared Troupe library.
 foreach(stubs feed_api_idl search_api_idl)

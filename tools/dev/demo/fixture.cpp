@@ -10,7 +10,7 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "node/admin/status_reader.hpp"
+#include "cluster_view/status_reader.hpp"
 #include "search.troupe.hpp"
 
 namespace troupe::demo {

@@ -19,10 +19,10 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
+#include "cluster_view/core/node_status.hpp"
 #include "dashboard/core/event_timeline.hpp"
 #include "membership/swim/event_history.hpp"
 #include "membership/swim/member.hpp"
-#include "node/admin/cluster_view/node_status.hpp"
 
 namespace troupe::dashboard {
 

@@ -2,7 +2,7 @@
 set(tests "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_replica_benchmark(actors)
 troupe_add_idl(actors_idl "${tests}/components/virtual_actors/cell.capnp")
-target_link_libraries(actors_idl PUBLIC troupe_static_sqlite troupe_static_postgres)
+target_link_libraries(actors_idl PUBLIC troupe_cluster_view troupe_static_sqlite troupe_static_postgres)
 troupe_add_idl(actors_idl "${PROJECT_SOURCE_DIR}/examples/bank/bank.capnp")
 target_include_directories(actors_idl PUBLIC "${tests}" "${PROJECT_SOURCE_DIR}/examples")
 

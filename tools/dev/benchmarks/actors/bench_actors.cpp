@@ -17,8 +17,8 @@
 #include "../process_memory.hpp"
 #include "actors.troupe.hpp"
 #include "cell.troupe.hpp"
+#include "cluster_view/status_reader.hpp"
 #include "fixture.hpp"
-#include "node/admin/status_reader.hpp"
 #include "runtime/clock.hpp"
 
 namespace {

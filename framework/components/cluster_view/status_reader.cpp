@@ -1,4 +1,4 @@
-#include "node/admin/status_reader.hpp"
+#include "cluster_view/status_reader.hpp"
 
 #include <algorithm>
 #include <chrono>

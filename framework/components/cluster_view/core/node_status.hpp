@@ -1,4 +1,4 @@
-// The status of one node, as the dashboard and the `troupe` command use it. node/admin/status_reader.hpp
+// The status of one node, as the dashboard and the `troupe` command use it. cluster_view/status_reader.hpp
 // reads it from a response to `Admin.status`.
 #pragma once
 
@@ -11,7 +11,7 @@
 
 #include <troupe/time.hpp>
 
-#include "node/admin/cluster_view/counters.hpp"
+#include "cluster_view/core/counters.hpp"
 
 namespace troupe::cluster_view {
 

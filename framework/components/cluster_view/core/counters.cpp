@@ -1,4 +1,4 @@
-#include "node/admin/cluster_view/counters.hpp"
+#include "cluster_view/core/counters.hpp"
 
 #include <limits>
 #include <numeric>

@@ -4,7 +4,7 @@
 #include <troupe/admin.capnp.h>
 #include <troupe/result.hpp>
 
-#include "node/admin/cluster_view/node_status.hpp"
+#include "cluster_view/core/node_status.hpp"
 
 namespace troupe {
 
