@@ -61,7 +61,8 @@ function(troupe_add_test name)
     troupe_skip_optimization(${target})
   endif()
   if(arg_LINKS MATCHES "troupe_static_")
-    target_link_libraries(${target} PRIVATE troupe_cluster_view)  # for support/service_metrics.hpp
+    # The shared fixtures support/service_metrics.hpp and core/node/test_pki.hpp need these.
+    target_link_libraries(${target} PRIVATE troupe_cluster_view certificate_authority)
     troupe_use_precompiled(troupe_component_test_headers ${target})
   else()
     troupe_use_precompiled(troupe_module_test_headers ${target})

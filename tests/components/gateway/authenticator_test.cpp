@@ -10,9 +10,9 @@
 
 #include <doctest/doctest.h>
 
+#include "certificate_authority/certificate_authority.hpp"
 #include "core/api/lab.hpp"
 #include "gateway/tokens.hpp"
-#include "net/security/certificate_authority.hpp"
 #include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
 #include "support/skip.hpp"

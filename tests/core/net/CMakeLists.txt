@@ -11,6 +11,6 @@ troupe_add_test(net
     socket_test.cpp
     timer_test.cpp
     tls_test.cpp
-  LINKS troupe_runtime troupe_net OpenSSL::Crypto
+  LINKS certificate_authority troupe_runtime troupe_net OpenSSL::Crypto
   SECONDS 120
   SUITES slow)

@@ -11,10 +11,10 @@
 #include <openssl/opensslv.h>
 #include <unistd.h>
 
+#include "certificate_authority/certificate_authority.hpp"
 #include "core/net/loop_fixture.hpp"
 #include "core/net/security/certificates_fixture.hpp"
 #include "core/net/security/keys_fixture.hpp"
-#include "net/security/certificate_authority.hpp"
 #include "net/tls_transport_socket.hpp"
 
 namespace troupe::net {

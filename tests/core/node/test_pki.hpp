@@ -8,8 +8,8 @@
 
 #include <doctest/doctest.h>
 
+#include "certificate_authority/certificate_authority.hpp"
 #include "core/api/lab.hpp"
-#include "net/security/certificate_authority.hpp"
 #include "net/security/key.hpp"
 #include "net/security/private_file.hpp"
 #include "support/scratch_directory.hpp"

@@ -8,7 +8,7 @@
 #include "../command_line.hpp"
 #include "../output.hpp"
 #include "base/name_validation.hpp"
-#include "net/security/certificate_authority.hpp"
+#include "certificate_authority/certificate_authority.hpp"
 #include "net/security/credentials.hpp"
 #include "net/security/private_file.hpp"
 

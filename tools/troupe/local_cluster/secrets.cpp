@@ -5,7 +5,7 @@
 
 #include <troupe/principal.hpp>
 
-#include "net/security/certificate_authority.hpp"
+#include "certificate_authority/certificate_authority.hpp"
 #include "net/security/keyring_file.hpp"
 #include "net/security/private_file.hpp"
 #include "node/keyring_loader.hpp"

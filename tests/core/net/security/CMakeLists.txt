@@ -3,4 +3,4 @@ troupe_add_test(security
     credentials_test.cpp
     keyring_command_test.cpp
     keyring_test.cpp
-  LINKS troupe_net_security OpenSSL::Crypto)
+  LINKS certificate_authority troupe_net_security OpenSSL::Crypto)

@@ -7,8 +7,8 @@
 
 #include <doctest/doctest.h>
 
+#include "certificate_authority/certificate_authority.hpp"
 #include "core/net/security/certificates_fixture.hpp"
-#include "net/security/certificate_authority.hpp"
 #include "net/security/private_file.hpp"
 
 namespace troupe::security {

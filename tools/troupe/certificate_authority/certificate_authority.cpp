@@ -1,4 +1,4 @@
-#include "net/security/certificate_authority.hpp"
+#include "certificate_authority/certificate_authority.hpp"
 
 #include <algorithm>
 #include <array>
