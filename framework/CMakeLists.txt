@@ -101,7 +101,7 @@ if(TARGET troupe_dashboard)
     SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 endif()
 
-troupe_add_component(reflection MODULES reflection)
+troupe_add_component(reflection MODULES reflection reflection_fields)
 troupe_add_component(virtual_actors
   MODULES virtual_actors_hosting virtual_actors_activation virtual_actors_transaction virtual_actors_ownership
     virtual_actors_instance virtual_actors_records virtual_actors_sharding virtual_actors_storage)

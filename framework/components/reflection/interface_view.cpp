@@ -7,12 +7,12 @@
 #include <troupe/actor_key.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
+#include "reflection/fields/marked_field.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/schema_union.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/layout.hpp"
-#include "wire/marked_field.hpp"
 #include "wire/schema_nodes.hpp"
 #include "wire/schemas/misreads.hpp"
 #include "wire/schemas/schema_validation.hpp"
@@ -64,7 +64,7 @@ Result convert_affinity(const method_view& method, capnp::DynamicStruct::Reader 
 /// Returns true if the field `key` can serve as the affinity key (the value that calls are routed by): it
 /// must be present in every message, and must not be a list or a capability. The code generator enforces this
 /// too, but a peer's schema is untrusted.
-bool is_usable_key(const wire::marked_field& key) {
+bool is_usable_key(const marked_field& key) {
   const auto type = key.path.back().getType();
   return !key.in_union && key.path.size() <= max_field_depth && !type.isInterface() && !type.isList();
 }
@@ -225,7 +225,7 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
   const auto interface_node = interface.getProto();
   if (std::find(seen.begin(), seen.end(), interface_node.getId()) != seen.end()) return;
   seen.push_back(interface_node.getId());
-  wire::field_search keys(wire::affinity_annotation), costs(wire::cost_annotation);
+  field_search keys(wire::affinity_annotation), costs(wire::cost_annotation);
   for (const auto declared : interface.getMethods()) {
     const auto proto = declared.getProto();
     if (wire::is_removed(proto.getAnnotations())) continue;
@@ -265,7 +265,7 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
       method.affinity = std::move(marked.front().path);
     if (auto marked = costs.find(method.params);
         !marked.empty() && marked.front().path.size() <= max_field_depth)
-      if (const auto typical = wire::typical_amount(marked.front()))
+      if (const auto typical = typical_amount(marked.front()))
         method.cost = std::move(marked.front().path), method.typical_cost = *typical;
     methods_.push_back(std::move(method));
   }
@@ -303,7 +303,7 @@ std::string affinity_text(const method_view& method, capnp::DynamicStruct::Reade
   return convert_affinity<std::string>(method, params, [](auto key) { return actor_key_of(key).text; });
 }
 
-std::string affinity_name(const method_view& method) { return wire::marked_field{method.affinity}.name(); }
+std::string affinity_name(const method_view& method) { return marked_field{method.affinity}.name(); }
 
 double cost_amount(const method_view& method, capnp::DynamicStruct::Reader params) {
   const auto value = read_path(params, method.cost);
@@ -321,7 +321,7 @@ double cost_amount(const method_view& method, capnp::DynamicStruct::Reader param
 
 std::string cost_text(const method_view& method) {
   if (method.cost.empty()) return {};
-  return wire::marked_field{method.cost}.name() + " / " + kj::str(method.typical_cost).cStr();
+  return marked_field{method.cost}.name() + " / " + kj::str(method.typical_cost).cStr();
 }
 
 }  // namespace troupe::reflection

@@ -24,7 +24,7 @@ std::vector<std::string> check_actor_method(const service_interface& service, co
   return problems;
 }
 
-void read_actor_key(const wire::marked_field& key, const value_names& names, method& entry,
+void read_actor_key(const reflection::marked_field& key, const value_names& names, method& entry,
                     service_interface& service) {
   service.key_type = names.type_of(key.path.back().getType());
   if (key.path.size() == 1 && entry.param_values.is_inline)

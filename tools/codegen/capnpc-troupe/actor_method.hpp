@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "model.hpp"
-#include "wire/marked_field.hpp"
+#include "reflection/fields/marked_field.hpp"
 
 namespace troupe::capnpc {
 
@@ -13,7 +13,7 @@ namespace troupe::capnpc {
 std::vector<std::string> check_actor_method(const service_interface& service, const method& entry);
 
 /// Records how the method `entry` of a virtual actor receives its `key`.
-void read_actor_key(const wire::marked_field& key, const value_names& names, method& entry,
+void read_actor_key(const reflection::marked_field& key, const value_names& names, method& entry,
                     service_interface& service);
 
 }  // namespace troupe::capnpc

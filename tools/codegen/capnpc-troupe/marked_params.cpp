@@ -8,7 +8,7 @@ namespace troupe::capnpc {
 namespace {
 
 // Returns the getter chain that reads the field, such as "getOwner().getId()".
-std::string getters_of(const wire::marked_field& marked) {
+std::string getters_of(const reflection::marked_field& marked) {
   std::string text;
   for (const auto field : marked.path)
     text += (text.empty() ? "get" : ".get") + title_case(member_name(field.getProto())) + "()";
@@ -17,8 +17,8 @@ std::string getters_of(const wire::marked_field& marked) {
 
 }  // namespace
 
-void read_affinity(const std::vector<wire::marked_field>& marked, const node_names& names, method& target,
-                   const param_reporter& report) {
+void read_affinity(const std::vector<reflection::marked_field>& marked, const node_names& names,
+                   method& target, const param_reporter& report) {
   for (const auto& key : marked) {
     const auto type = key.path.back().getProto().getSlot().getType();
     if (wire::wrapped_value(key.path.back().getType()))
@@ -37,12 +37,13 @@ void read_affinity(const std::vector<wire::marked_field>& marked, const node_nam
   target.key_type = argument_type(names, marked.front().path.back().getProto().getSlot().getType());
 }
 
-void read_cost(const std::vector<wire::marked_field>& marked, method& target, const param_reporter& report) {
+void read_cost(const std::vector<reflection::marked_field>& marked, method& target,
+               const param_reporter& report) {
   if (marked.empty()) return;
   const auto& cost = marked.front();
   if (marked.size() > 1)
     report(marked[1].name(), "a method can have only one cost, and " + cost.name() + " is already marked");
-  const auto typical = wire::typical_amount(cost);
+  const auto typical = reflection::typical_amount(cost);
   if (!typical) return report(cost.name(), typical.error().message);
   const auto type = cost.path.back().getType();
   target.cost = getters_of(cost) + (type.isText() || type.isData() || type.isList() ? ".size()" : "");

@@ -7,7 +7,7 @@
 
 #include "model.hpp"
 #include "names.hpp"
-#include "wire/marked_field.hpp"
+#include "reflection/fields/marked_field.hpp"
 
 namespace troupe::capnpc {
 
@@ -15,8 +15,9 @@ namespace troupe::capnpc {
 using param_reporter = std::function<void(const std::string& path, const std::string& problem)>;
 
 /// These store the first of the `marked` fields in `target`, if there is one.
-void read_affinity(const std::vector<wire::marked_field>& marked, const node_names& names, method& target,
-                   const param_reporter& report);
-void read_cost(const std::vector<wire::marked_field>& marked, method& target, const param_reporter& report);
+void read_affinity(const std::vector<reflection::marked_field>& marked, const node_names& names,
+                   method& target, const param_reporter& report);
+void read_cost(const std::vector<reflection::marked_field>& marked, method& target,
+               const param_reporter& report);
 
 }  // namespace troupe::capnpc

@@ -16,12 +16,12 @@
 #include "error_type.hpp"
 #include "marked_params.hpp"
 #include "names.hpp"
+#include "reflection/fields/marked_field.hpp"
 #include "server/authorization/authorization_policy.hpp"
 #include "stream_position.hpp"
 #include "types.hpp"
 #include "wire/annotations.hpp"
 #include "wire/layout.hpp"
-#include "wire/marked_field.hpp"
 
 namespace troupe::capnpc {
 
@@ -467,7 +467,7 @@ class schema_reader {
     const auto results = loader_.get(proto.getResultStructType()).asStruct();
     // Reject an affinity key only in inline results. A named struct may be another method's parameters too.
     if (results.getProto().getScopeId() == 0)
-      for (const auto& key : wire::marked_fields(results, wire::affinity_annotation))
+      for (const auto& key : reflection::marked_fields(results, wire::affinity_annotation))
         report(decl.file, decl.result(key.name()),
                "a result cannot be the affinity key; mark a parameter instead");
     const auto params = loader_.get(proto.getParamStructType()).asStruct();
@@ -483,7 +483,7 @@ class schema_reader {
   value_names value_names_;
   value_reader values_{loader_, names_, value_names_, std::bind_front(&schema_reader::report_member, this)};
   capability_search capabilities_{names_};
-  wire::field_search keys_{wire::affinity_annotation}, costs_{wire::cost_annotation};
+  reflection::field_search keys_{wire::affinity_annotation}, costs_{wire::cost_annotation};
   std::set<std::uint64_t> served_;               // The ids of all services and their ancestors.
   std::map<std::string, std::string> services_;  // Maps a service name to its interface's path.
   std::map<std::string, std::string> classes_;

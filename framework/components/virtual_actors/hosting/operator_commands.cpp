@@ -11,8 +11,8 @@
 #include <troupe/reflection/json.hpp>
 
 #include "base/escape.hpp"
+#include "reflection/fields/marked_field.hpp"
 #include "virtual_actors/hosting/stored_json.hpp"
-#include "wire/marked_field.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::virtual_actors {
@@ -258,7 +258,7 @@ task<> delete_damaged_actor(const runtime_context& runtime, const key_and_shard&
 capnp::Type key_type(const interface_descriptor& interface) {
   const std::string method_name(interface.methods.front().name);
   const auto params = interface.schema().getMethodByName(method_name.c_str()).getParamType();
-  return wire::field_search(wire::affinity_annotation).find(params).front().path.back().getType();
+  return reflection::field_search(wire::affinity_annotation).find(params).front().path.back().getType();
 }
 
 result<key_and_shard> parse_actor_key(capnp::Type type, const std::string& key_text) {

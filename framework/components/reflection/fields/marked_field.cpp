@@ -1,16 +1,16 @@
-#include "wire/marked_field.hpp"
+#include "reflection/fields/marked_field.hpp"
 
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <optional>
 
-namespace troupe::wire {
+namespace troupe::reflection {
 
 namespace {
 
-bool is_marked(capnp::StructSchema::Field member, known_annotation mark) {
-  return find_annotation(member.getProto().getAnnotations(), mark.id).has_value();
+bool is_marked(capnp::StructSchema::Field member, wire::known_annotation mark) {
+  return wire::find_annotation(member.getProto().getAnnotations(), mark.id).has_value();
 }
 
 bool is_in_union(capnp::StructSchema::Field member) {
@@ -60,7 +60,7 @@ std::string marked_field::name() const {
   return text;
 }
 
-std::vector<marked_field> marked_fields(capnp::StructSchema schema, known_annotation mark) {
+std::vector<marked_field> marked_fields(capnp::StructSchema schema, wire::known_annotation mark) {
   std::vector<marked_field> fields;
   struct_traversal groups(schema);
   for (std::size_t i = 0; i < groups.size(); ++i)
@@ -95,11 +95,12 @@ result<double> typical_amount(const marked_field& cost) {
   if (cost.in_union)
     return error{code::invalid_argument,
                  "a union member cannot be the cost; mark a field that is always set"};
-  const auto value = find_annotation(cost.path.back().getProto().getAnnotations(), cost_annotation.id);
+  const auto value =
+      wire::find_annotation(cost.path.back().getProto().getAnnotations(), wire::cost_annotation.id);
   if (!value || !value->isFloat64() || !std::isfinite(value->getFloat64()) || value->getFloat64() <= 0)
     return error{code::invalid_argument,
                  "$Troupe.cost needs a positive number: the amount that counts as one typical request"};
   return value->getFloat64();
 }
 
-}  // namespace troupe::wire
+}  // namespace troupe::reflection

@@ -10,7 +10,7 @@
 
 #include "wire/annotations.hpp"
 
-namespace troupe::wire {
+namespace troupe::reflection {
 
 struct marked_field {
   /// The enclosing groups and struct fields, outermost first, followed by the marked field. Never empty.
@@ -22,13 +22,13 @@ struct marked_field {
 };
 
 /// Returns the marked fields of a struct and its groups, without descending into other structs.
-std::vector<marked_field> marked_fields(capnp::StructSchema schema, known_annotation mark);
+std::vector<marked_field> marked_fields(capnp::StructSchema schema, wire::known_annotation mark);
 
 /// Finds the parameter field that has an annotation. Reuse one object for many methods: it remembers the
 /// structs that contain no such field, and searches each only once.
 class field_search {
  public:
-  explicit field_search(known_annotation mark) : mark_(mark) {}
+  explicit field_search(wire::known_annotation mark) : mark_(mark) {}
 
   /// Returns the marked parameters. Marking several is a schema error; callers use the first. If no parameter
   /// is marked, returns the least deeply nested marked field inside a struct parameter, such as `User.id` for
@@ -36,7 +36,7 @@ class field_search {
   std::vector<marked_field> find(capnp::StructSchema params);
 
  private:
-  known_annotation mark_;
+  wire::known_annotation mark_;
   std::set<std::uint64_t> unmarked_structs_;  // Ids of structs that contain no marked field at any depth.
 };
 
@@ -44,4 +44,4 @@ class field_search {
 /// if the field's type or the annotation's value is unsuitable.
 result<double> typical_amount(const marked_field& cost);
 
-}  // namespace troupe::wire
+}  // namespace troupe::reflection
