@@ -1,6 +1,7 @@
 #include "reflection/error_json.hpp"
 
-#include "base/error_body.hpp"
+#include "base/json_writer.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::reflection {
 
@@ -19,7 +20,10 @@ error_detail attempts_detail(const call_error& failure) {
 }
 
 std::string error_json(const error& failure, const std::vector<error_detail>& details) {
-  auto body = error_body(failure);
+  const auto known_code = code_from_wire(static_cast<std::uint16_t>(failure.code));
+  json_object body;
+  body.add("code", known_code == code::cancelled ? "canceled" : strings::to_lower(to_string(known_code)));
+  body.add("message", failure.message);
   std::vector<std::string> entries;
   for (const auto& detail : details) {
     json_object entry;

@@ -4,8 +4,8 @@
 
 #include <troupe/method_traits.hpp>
 
-#include "base/error_body.hpp"
 #include "gateway/http/openapi_schemas.hpp"
+#include "http/port/error_body.hpp"
 #include "reflection/schema_text.hpp"
 
 namespace troupe::gateway {
@@ -131,7 +131,7 @@ class openapi_writer {
   json error_with_details(json detail) {
     auto codes = json::array();
     for (auto number = 1; number <= static_cast<int>(code::unauthenticated); ++number)
-      codes.push_back(connect_code_name(static_cast<code>(number)));
+      codes.push_back(http::connect_code_name(static_cast<code>(number)));
     json schema = {{"type", "object"}, {"required", json::array({"code", "message"})}};
     schema["properties"]["code"] = schemas_.add_builtin("ErrorCode", {{"type", "string"}, {"enum", codes}});
     schema["properties"]["message"] = {{"type", "string"}};

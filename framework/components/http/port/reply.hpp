@@ -9,7 +9,7 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "base/error_body.hpp"
+#include "http/port/error_body.hpp"
 
 namespace troupe::http {
 

@@ -5,7 +5,8 @@
 
 #include <doctest/doctest.h>
 
-#include "base/error_body.hpp"
+#include "http/port/error_body.hpp"
+#include "reflection/error_json.hpp"
 
 using namespace troupe;
 
@@ -26,7 +27,9 @@ TEST_CASE("each error code maps to its Connect protocol name and HTTP status") {
         code_mapping{code::unavailable, "unavailable", 503},
         code_mapping{code::unauthenticated, "unauthenticated", 401},
         code_mapping{static_cast<code>(999), "unknown", 500}}) {
-    CHECK(connect_code_name(expected.code) == expected.name);
+    CHECK(http::connect_code_name(expected.code) == expected.name);
+    const error failure{expected.code, "text"};
+    CHECK(reflection::error_json(failure) == http::error_body(failure).text());
     CHECK(http::http_status_of(expected.code) == expected.status);
   }
 }

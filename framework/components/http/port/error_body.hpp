@@ -1,4 +1,4 @@
-// The JSON form of an error, which HTTP responses and the `troupe` command share.
+// The JSON form of an error in an HTTP response. reflection/error_json.hpp writes the same form with details.
 //
 // Source: "Error codes" in https://connectrpc.com/docs/protocol.
 #pragma once
@@ -10,7 +10,7 @@
 #include "base/json_writer.hpp"
 #include "base/strings.hpp"
 
-namespace troupe {
+namespace troupe::http {
 
 /// Returns the Connect name of an error code, such as "deadline_exceeded".
 inline std::string connect_code_name(code error_code) {
@@ -25,4 +25,4 @@ inline json_object error_body(const error& reason) {
   return body;
 }
 
-}  // namespace troupe
+}  // namespace troupe::http
