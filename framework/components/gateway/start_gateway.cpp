@@ -15,6 +15,7 @@
 #include "http/port/acceptor.hpp"
 #include "http/port/loop_control.hpp"
 #include "node/admin/http_extensions.hpp"
+#include "node/config/missing_component.hpp"
 #include "runtime/actor_runtime.hpp"
 #include "runtime/clock.hpp"
 
@@ -58,7 +59,7 @@ struct http_loop {
 std::unique_ptr<dashboard_backend> make_dashboard(const options& config, managed_node& node) {
   if (start_dashboard != nullptr) return config.dashboard.value_or(true) ? start_dashboard(node) : nullptr;
   if (!config.dashboard.value_or(false)) return nullptr;
-  throw std::runtime_error(missing_component_message("gateway.dashboard", "dashboard"));
+  throw std::runtime_error(missing_component_message("the option gateway.dashboard", "dashboard"));
 }
 
 /// Starts and stops the port and the dashboard. The node's first event loop accepts the connections, and

@@ -8,9 +8,11 @@
 #include <troupe/timer.hpp>
 
 #include "base/admin_services.hpp"
+#include "node/config/missing_component.hpp"
 #include "node/config/options.hpp"
 #include "runtime/blocking.hpp"
 #include "runtime/clock.hpp"
+#include "wire/message_converter.hpp"
 #include "wire/schema_nodes.hpp"
 #include "wire/schemas/misreads.hpp"
 
@@ -51,6 +53,10 @@ std::string first_that_matters(const std::vector<reflection::misread>& misreads,
 result<local_replicas::record> local_replicas::make_record(const std::string& service,
                                                            const interface_descriptor& interface,
                                                            std::uint32_t weight) const {
+  const auto is_imported = [](const auto& method) { return !method.layout.empty(); };
+  if (wire::make_message_converter == nullptr && std::ranges::any_of(interface.methods, is_imported))
+    return error{code::unimplemented,
+                 missing_component_message("the imported service " + service, "proto_layout")};
   auto rules = authorization_.authorizer_for(service, interface);
   if (!rules) return rules.error();
   membership::service_entry entry{service, interface.id, weight, interface.implemented()};

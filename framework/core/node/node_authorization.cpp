@@ -7,7 +7,7 @@
 
 #include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
-#include "wire/layout.hpp"
+#include "wire/message_converter.hpp"
 
 namespace troupe {
 

@@ -24,6 +24,7 @@
 #include "net/os_interface.hpp"
 #include "net/process.hpp"
 #include "node/admin/admin_service.hpp"
+#include "node/config/missing_component.hpp"
 #include "node/config/options.hpp"
 #include "node/keyring_loader.hpp"
 #include "node/logging/stderr_sink.hpp"
@@ -146,7 +147,8 @@ endpoint advertised_address(const node_options& options, const endpoint& bound) 
 /// implements it.
 void require_component(const char* option, const std::string& value, const char* component, bool is_linked) {
   if (!value.empty() && !is_linked)
-    throw start_error({code::unimplemented, missing_component_message(option, component)});
+    throw start_error(
+        {code::unimplemented, missing_component_message(std::string("the option ") + option, component)});
 }
 
 /// Listens on `address`, which is the value of `option`, unless it is empty. Throws `start_error`.

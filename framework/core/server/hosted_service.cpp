@@ -5,7 +5,7 @@
 
 #include <troupe/ids.hpp>
 
-#include "wire/layout.hpp"
+#include "wire/message_converter.hpp"
 
 namespace troupe::server {
 

@@ -33,7 +33,7 @@ incoming_request::incoming_request(wire::frame frame, const wire::frame_limits& 
 incoming_request::~incoming_request() { delete listener_.load(); }
 
 std::optional<failure> incoming_request::make_converter() {
-  head.converter = wire::layout_converter::create(head.method->layout, head.layout);
+  head.converter = wire::make_message_converter(head.method->layout, head.layout);
   if (!head.converter) return failure::refused(code::invalid_argument, "the request's layout is malformed");
   converter_charge_ = charge_peer(head.caller->budget, &peer_budget::requests, head.converter->bytes());
   return std::nullopt;

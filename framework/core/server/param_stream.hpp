@@ -10,8 +10,8 @@
 
 #include "runtime/budget.hpp"
 #include "runtime/item_queue.hpp"
-#include "wire/layout_converter.hpp"
 #include "wire/message.hpp"
+#include "wire/message_converter.hpp"
 #include "wire/streaming/flow_control.hpp"
 
 namespace troupe::server {
@@ -66,7 +66,7 @@ class param_stream {
   incoming_request* request_;  // Null after `close`.
   /// The memory budget of the caller's process.
   std::shared_ptr<peer_budget> budget_;
-  std::shared_ptr<const wire::layout_converter> converter_;  // See `request_head::converter`.
+  std::shared_ptr<const wire::message_converter> converter_;  // See `request_head::converter`.
   runtime::item_queue<queued_item, error> items_;
   runtime::permit decoded_item_, converted_item_;  // Used by the handler.
   /// The handler uses this to decide when to grant the caller more flow-control credit.

@@ -8,7 +8,7 @@
 
 #include "base/admin_services.hpp"
 #include "runtime/clock.hpp"
-#include "wire/layout.hpp"
+#include "wire/message_converter.hpp"
 
 namespace troupe::server {
 

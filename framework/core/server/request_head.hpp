@@ -17,7 +17,7 @@
 #include "server/peer_budget.hpp"
 #include "server/service_shared_state.hpp"
 #include "wire/call.hpp"
-#include "wire/layout_converter.hpp"
+#include "wire/message_converter.hpp"
 
 namespace troupe::server {
 
@@ -43,7 +43,7 @@ struct request_head : wire::request_head {
   const hosted_method* method;  // Has the number 0 if the method is unknown.
   std::shared_ptr<const sender> caller{};
   /// Set if the caller has another version of an imported schema.
-  std::shared_ptr<const wire::layout_converter> converter{};
+  std::shared_ptr<const wire::message_converter> converter{};
   service_shared_state* service_state = nullptr;  // Null until the request is admitted.
   std::uint32_t params_credit = 0;  // The initial flow-control window of the upload stream, in bytes.
   duration injected_delay{0};       // Added by an injected fault, as if the handler had slept.

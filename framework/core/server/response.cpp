@@ -83,7 +83,7 @@ std::optional<wire::failure> response::stream_failure() const {
                        .message = "the service stopped before the stream was complete"};
 }
 
-void response::convert_results(const wire::layout_converter& converter) {
+void response::convert_results(const wire::message_converter& converter) {
   if (converter.returns_stream() || failed() || stream_ == stream::failed) return;
   const auto converted = wire::catch_kj_errors("cannot convert the results to the caller's schema", [&] {
     converter.convert_response(results().asReader(), [&] { return envelope.renew_results(); });

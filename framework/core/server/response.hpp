@@ -10,7 +10,7 @@
 
 #include "server/peer_budget.hpp"
 #include "wire/call.hpp"
-#include "wire/layout_converter.hpp"
+#include "wire/message_converter.hpp"
 
 namespace troupe::server {
 
@@ -99,7 +99,7 @@ class response {
   }
   /// Forgets a wait that was shed if the handler has caught its exception.
   void clear_handled_rejection();
-  void convert_results(const wire::layout_converter& converter);
+  void convert_results(const wire::message_converter& converter);
   /// Sets `charge`. This runs on the handler's thread rather than the event loop, so that backpressure
   /// already applies to the next request that the service starts.
   void charge_to(const std::shared_ptr<peer_budget>& budget);

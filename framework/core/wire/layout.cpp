@@ -10,6 +10,7 @@
 
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/message_converter.hpp"
 #include "wire/protobuf_record.hpp"
 
 namespace troupe::wire {
@@ -200,12 +201,6 @@ std::string layout_of(capnp::InterfaceSchema::Method method) {
 }
 
 std::string layout_of(capnp::StructSchema type) { return layout_writer().write("", type, type); }
-
-std::string_view signature_of(std::string_view encoded) {
-  std::string_view signature;
-  (void)catch_kj_errors("", [&] { signature = take_bytes(encoded, take_varint(encoded)); });
-  return signature;
-}
 
 bool layouts_agree(std::string_view first, std::string_view second) {
   const auto left = layout::parse(first), right = layout::parse(second);

@@ -77,10 +77,6 @@ std::string layout_of(capnp::InterfaceSchema::Method method);
 /// Returns the encoded layout of a nameless method that takes and returns `type`. Throws like the above.
 std::string layout_of(capnp::StructSchema type);
 
-/// Returns the start of an encoded layout, which identifies the method by its name and its streams. Returns
-/// an empty string if that is malformed.
-std::string_view signature_of(std::string_view encoded);
-
 /// Returns true if values that were stored with one of two encoded layouts can be read with the other,
 /// because every ordinal that both define has the same meaning.
 bool layouts_agree(std::string_view first, std::string_view second);

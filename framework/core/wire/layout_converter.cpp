@@ -449,6 +449,11 @@ opaque_value unknown_field_parser::parse(capnp::AnyStruct::Reader source,
 
 }  // namespace troupe::wire
 
+std::shared_ptr<const troupe::wire::message_converter> troupe::wire::make_message_converter(
+    std::string_view replica, std::string_view caller) {
+  return wire::layout_converter::create(replica, caller);
+}
+
 troupe::opaque_value troupe::detail::parse_unknown_fields(capnp::AnyStruct::Reader source,
                                                           capnp::StructSchema type, decode_budget& budget) {
   if (pointer_at(source, 0).isNull()) return {};

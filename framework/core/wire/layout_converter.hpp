@@ -19,7 +19,7 @@
 #include <troupe/values.hpp>
 
 #include "wire/layout.hpp"
-#include "wire/message.hpp"
+#include "wire/message_converter.hpp"
 
 namespace troupe::wire {
 
@@ -27,23 +27,18 @@ namespace troupe::wire {
 /// `kj::Exception` if a message is malformed, has more than 100 levels, has a known field among its unknown
 /// ones, has a number that the other version would truncate, or would grow by more than 64 MiB or out of
 /// proportion to its size.
-class layout_converter {
+class layout_converter final : public message_converter {
  public:
   /// Returns null if one of the encoded layouts is malformed, or if that of the caller is far larger than
   /// another version of the schema could be.
   static std::shared_ptr<const layout_converter> create(std::string_view replica, std::string_view caller);
 
-  /// Returns an estimate of the memory that this object uses.
-  std::size_t bytes() const { return bytes_; }
-  bool takes_stream() const { return replica_.takes_stream; }
-  bool returns_stream() const { return replica_.returns_stream; }
-
-  /// Converts the caller's parameters or stream item, and returns an item frame that holds the result.
-  message_ptr convert_request(capnp::AnyPointer::Reader request) const;
-  /// Converts the replica's results or stream item. `output` is called after `response` has been read, so it
-  /// may free that.
+  std::size_t bytes() const override { return bytes_; }
+  bool takes_stream() const override { return replica_.takes_stream; }
+  bool returns_stream() const override { return replica_.returns_stream; }
+  message_ptr convert_request(capnp::AnyPointer::Reader request) const override;
   void convert_response(capnp::AnyPointer::Reader response,
-                        const std::function<capnp::AnyPointer::Builder()>& output) const;
+                        const std::function<capnp::AnyPointer::Builder()>& output) const override;
 
  private:
   layout replica_, caller_;  // without removed fields, and with the others sorted by number

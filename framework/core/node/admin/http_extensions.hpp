@@ -5,7 +5,6 @@
 
 #include <memory>
 #include <optional>
-#include <string>
 
 #include "net/socket.hpp"
 #include "node/admin/node_extension.hpp"
@@ -25,12 +24,5 @@ class managed_node;
 /// connections, ends response streams, and waits for the calls in flight.
 [[gnu::weak]] std::unique_ptr<node_extension> start_gateway(managed_node& node, net::listening_socket socket,
                                                             const gateway::options& config);
-
-/// Returns the error message for an `option` that is set although the program does not link `component`.
-inline std::string missing_component_message(const std::string& option, const std::string& component) {
-  return "the option " + option +
-         " needs a library that this program was built without; link it with troupe::" + component +
-         " (pkg-config: troupe-" + component + ")";
-}
 
 }  // namespace troupe
