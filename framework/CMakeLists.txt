@@ -15,7 +15,7 @@ troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")
 
 # Every call passes through these modules.
 troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net troupe_router troupe_router_calls
-  troupe_server troupe_wire)
+  troupe_server troupe_wire troupe_proto_layout)
 # These modules are not on the hot path of a call.
 troupe_optimize_lightly(troupe_base_os troupe_net_security troupe_membership troupe_membership_codec
   troupe_membership_encryption troupe_membership_swim troupe_node troupe_node_admin troupe_cluster_view troupe_cluster_view_core
@@ -101,6 +101,7 @@ if(TARGET troupe_dashboard)
     SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 endif()
 
+troupe_add_component(proto_layout MODULES proto_layout)
 troupe_add_component(reflection MODULES reflection reflection_fields)
 troupe_add_component(virtual_actors
   MODULES virtual_actors_hosting virtual_actors_activation virtual_actors_transaction virtual_actors_ownership

@@ -18,8 +18,8 @@
 #include "components/reflection/random_schema.hpp"
 #include "expect.hpp"
 #include "gateway/protobuf/service_mapping.hpp"
+#include "proto_layout/layout_converter.hpp"
 #include "wire/kj_errors.hpp"
-#include "wire/layout_converter.hpp"
 
 namespace {
 
@@ -75,8 +75,9 @@ void decode(const method_mapping& method, std::string_view input, encoding forma
   if (method.method().proto_name.empty()) return;
   (void)wire::catch_kj_errors("the conversion", [&] {
     const auto& layout = method.method().info.layout;
-    wire::layout_converter::create(layout, layout)->convert_request(params.getRoot<capnp::AnyPointer>());
-    if (const auto hostile = wire::layout_converter::create(layout, input)) {
+    proto_layout::layout_converter::create(layout, layout)
+        ->convert_request(params.getRoot<capnp::AnyPointer>());
+    if (const auto hostile = proto_layout::layout_converter::create(layout, input)) {
       hostile->convert_response(params.getRoot<capnp::AnyPointer>(),
                                 [&] { return item.getRoot<capnp::AnyPointer>(); });
       hostile->convert_request(params.getRoot<capnp::AnyPointer>());
@@ -103,7 +104,7 @@ void forward_unknown_fields(const method_mapping& method, std::string_view input
     expect_unchanged(decoded.getRoot<capnp::AnyPointer>());
   (void)wire::catch_kj_errors("the conversion", [&] {
     const auto converter =
-        wire::layout_converter::create(method.method().info.layout, method.method().info.layout);
+        proto_layout::layout_converter::create(method.method().info.layout, method.method().info.layout);
     expect_unchanged(converter->convert_request(sent.getRoot<capnp::AnyPointer>())->payload());
   });
 }

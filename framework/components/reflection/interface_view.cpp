@@ -7,12 +7,12 @@
 #include <troupe/actor_key.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
+#include "proto_layout/layout.hpp"
 #include "reflection/fields/marked_field.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/schema_union.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
-#include "wire/layout.hpp"
 #include "wire/schema_nodes.hpp"
 #include "wire/schemas/misreads.hpp"
 #include "wire/schemas/schema_validation.hpp"
@@ -238,7 +238,7 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
     method.info.traits = wire::read_traits(interface_node.getAnnotations(), proto.getAnnotations()).traits;
     method.is_read_only = method.info.traits.idempotency == rpc::idempotency::read_only;
     method.info.policy = policy_;
-    method.info.layout = wire::layout_of(declared);
+    method.info.layout = proto_layout::layout_of(declared);
     // Each method repeats the layout of the types that it uses, so the size of the schema is no bound.
     if ((layout_bytes += method.info.layout.size()) > 4 * max_schema_bytes)
       throw invalid_schema{"its methods use too many fields in total; split the service"};

@@ -22,11 +22,11 @@
 #include <troupe/reflection/json.hpp>
 
 #include "base/json_writer.hpp"
+#include "proto_layout/layout_converter.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
-#include "wire/layout_converter.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::reflection {
@@ -337,7 +337,7 @@ class json_encoder {
   // The number of fields visited so far. It counts toward `max_expanded_size_`, because unset fields take
   // time to visit even though they produce no output.
   std::size_t fields_visited_ = 0;
-  std::unordered_map<capnp::Schema, wire::unknown_field_parser, wire::schema_hash> parsers_;
+  std::unordered_map<capnp::Schema, proto_layout::unknown_field_parser, wire::schema_hash> parsers_;
   detail::decode_budget parsing_budget_{0};
   std::string text_;
   // `fields_` and `member_starts_` are stacks. They hold the entries of all structs and lists that are still

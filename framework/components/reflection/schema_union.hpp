@@ -2,7 +2,7 @@
 //
 // Cap'n Proto types only grow, so a hand-written type gets the size of its largest version. A .proto file can
 // also lose fields, so an imported type gets the fields of all versions, in a new layout. Each request
-// carries its layout, and the replica converts it (wire/layout.hpp).
+// carries its layout, and the replica converts it (proto_layout/layout.hpp).
 #pragma once
 
 #include <cstdint>

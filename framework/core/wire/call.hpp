@@ -107,7 +107,7 @@ struct request_head {
   bool has_user = false;      // If true, decode the user with `read_user`.
   /// If a gateway forwarded the call, the original caller as claimed by the gateway. Otherwise empty.
   std::string_view on_behalf_of;
-  std::string_view layout;  // See layout.hpp. Empty unless the method was imported.
+  std::string_view layout;  // See message_converter.hpp. Empty unless the method was imported.
   rpc::trace_context trace;
   capnp::AnyPointer::Reader params;  // Read in place. Null if the message has a `defect`.
 };
@@ -137,7 +137,7 @@ class request_envelope {
   void set_on_behalf_of(std::string_view principal);
   /// States the cost of the call, which overrides that of an annotated parameter.
   void set_cost(float cost);
-  /// Sets the caller's layout of an imported method; see layout.hpp. May be called at most once.
+  /// Sets the caller's layout of an imported method; see message_converter.hpp. May be called at most once.
   void set_layout(std::string_view layout);
   /// Sets or replaces the time until the deadline of the whole call, including its streams.
   void set_client_timeout(duration remaining);

@@ -25,8 +25,8 @@ troupe_add_tool(capnpc-troupe
     types.cpp
     value_model.cpp
     value_names.cpp
-  LINKS troupe_reflection_fields troupe_server_authorization troupe_balancing troupe_wire troupe_base_rpc troupe_base
-    CapnProto::capnp)
+  LINKS troupe_proto_layout troupe_reflection_fields troupe_server_authorization troupe_balancing troupe_wire
+    troupe_base_rpc troupe_base CapnProto::capnp)
 troupe_optimize_lightly(capnpc-troupe)
 # troupe_add_idl uses this name, so that it works both in this tree and with the installed package.
 add_executable(troupe::capnpc-troupe ALIAS capnpc-troupe)

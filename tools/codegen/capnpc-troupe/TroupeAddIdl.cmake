@@ -29,7 +29,7 @@
 # and TIMEOUT are the options of `troupe idl import`. If an import directory has a schema that this command has written,
 # the build uses its ordinals and annotations, and fails if it is out of date. Each .proto file is a translation unit of
 # its own, so several libraries of a program can import the same file: the linker takes only one copy.
-# See framework/docs/reference/protobuf-import.md.
+# Imported schemas need troupe::proto_layout, which this function links. See framework/docs/reference/protobuf-import.md.
 #
 # The schema compiler does not write dependency files, so imports are found by scanning the schemas at configure time.
 # Changing a schema or one of its imports therefore reruns CMake.
@@ -175,6 +175,17 @@ function(_troupe_idl_mark_zero_copy schema)
     message(FATAL_ERROR "troupe_add_idl: an earlier call uses ${schema} without ZERO_COPY_ONLY; move this call first")
   endif()
   set_property(GLOBAL APPEND_STRING PROPERTY TROUPE_IDL_ZERO_COPY_IDS "${id},")
+endfunction()
+
+# Links the component that imported schemas need. target_link_libraries is avoided, because CMake forbids using it both
+# with and without keywords for one target.
+function(_troupe_idl_link_proto_layout target)
+  set(library troupe::proto_layout)
+  if(_TROUPE_IDL_LINKS_STATIC)  # Troupe's own tests set this variable if they link the static libraries.
+    set(library troupe_static_proto_layout)
+  endif()
+  set_property(TARGET ${target} APPEND PROPERTY LINK_LIBRARIES ${library})
+  set_property(TARGET ${target} APPEND PROPERTY INTERFACE_LINK_LIBRARIES ${library})
 endfunction()
 
 # The next three functions are parts of troupe_add_idl, and read its variables.
@@ -385,6 +396,7 @@ function(troupe_add_idl target)
   set(headers)
   if(protos)
     _troupe_idl_add_protos("${protos}")
+    _troupe_idl_link_proto_layout(${compiled})
   elseif(arg_EXPOSE OR arg_TIMEOUT OR arg_IDEMPOTENT)
     message(FATAL_ERROR "troupe_add_idl(${target}): EXPOSE, IDEMPOTENT and TIMEOUT apply only to .proto files; "
       "use annotations in a schema")
@@ -407,6 +419,9 @@ function(troupe_add_idl target)
       _troupe_idl_require_unique(${target} "${schema}" "file ID ${CMAKE_MATCH_0}" "create a new one with `capnp id`")
     endif()
     _troupe_idl_imports(dependencies "${schema}" "${prefix}" "${import_dirs}")
+    if(dependencies MATCHES "/troupe/protobuf\\.capnp(;|$)")  # The schema may come from `troupe idl import`.
+      _troupe_idl_link_proto_layout(${compiled})
+    endif()
     _troupe_idl_compile("${name}" "${prefix}" "${import_dirs}" ${dependencies})
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${dependencies})
     set_property(TARGET ${compiled} APPEND_STRING PROPERTY TROUPE_IDL_TYPE_INCLUDES "${type_include}")

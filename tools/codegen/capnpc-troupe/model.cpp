@@ -16,12 +16,12 @@
 #include "error_type.hpp"
 #include "marked_params.hpp"
 #include "names.hpp"
+#include "proto_layout/layout.hpp"
 #include "reflection/fields/marked_field.hpp"
 #include "server/authorization/authorization_policy.hpp"
 #include "stream_position.hpp"
 #include "types.hpp"
 #include "wire/annotations.hpp"
-#include "wire/layout.hpp"
 
 namespace troupe::capnpc {
 
@@ -317,7 +317,7 @@ class schema_reader {
              "$Troupe.interleave: handlers always interleave outside virtual actors; remove the annotation");
     if (service.is_virtual() && !parsed.result_item.empty()) parsed.is_interleaved = true;
     parsed.allow = read_allow(service.id, owner, proto, decl);
-    parsed.layout = wire::layout_of(loader_.get(owner.getId()).asInterface().getMethods()[ordinal]);
+    parsed.layout = proto_layout::layout_of(loader_.get(owner.getId()).asInterface().getMethods()[ordinal]);
     if (service.is_virtual() && !parsed.layout.empty())
       report(decl.file, decl.path,
              "an imported service cannot be a virtual actor; call one from this method instead");

@@ -69,7 +69,7 @@ struct method {
   std::string resume_after;
   std::string position;
   std::string allow;   // The allowed principals, such as "operator:*"; empty if none are declared.
-  std::string layout;  // See `wire::layout_of`.
+  std::string layout;  // See `proto_layout::layout_of`.
 };
 
 /// What a virtual actor stores.

@@ -13,7 +13,7 @@ target_include_directories(idl_import
   PUBLIC "${PROJECT_SOURCE_DIR}/tools/codegen" PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 # Debian's Cap'n Proto package has no CMake target for the schema compiler library.
 find_library(TROUPE_CAPNPC_LIBRARY capnpc REQUIRED)
-target_link_libraries(idl_import PUBLIC troupe_wire "${TROUPE_CAPNPC_LIBRARY}" protobuf::libprotobuf)
+target_link_libraries(idl_import PUBLIC troupe_proto_layout "${TROUPE_CAPNPC_LIBRARY}" protobuf::libprotobuf)
 target_compile_definitions(idl_import PRIVATE CAPNP_SCHEMAS="${CAPNP_INCLUDE_DIRECTORY}")
 troupe_set_warnings(idl_import)
 

@@ -12,11 +12,11 @@
 #include "base/escape.hpp"
 #include "base/utf8.hpp"
 #include "previous_schema.hpp"
+#include "proto_layout/layout.hpp"
 #include "schema_writer.hpp"
 #include "struct_plan.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
-#include "wire/layout.hpp"
 
 namespace troupe::idl {
 
@@ -275,7 +275,8 @@ class importer {
     const std::string name(
         *wire::text_annotation(service.getProto().getAnnotations(), wire::service_annotation.id));
     for (capnp::uint ordinal = 0; const auto& earlier : previous_.find_service(name).methods)
-      if (!wire::layouts_agree(earlier.layout, wire::layout_of(service.getMethods()[ordinal++])))
+      if (!proto_layout::layouts_agree(earlier.layout,
+                                       proto_layout::layout_of(service.getMethods()[ordinal++])))
         throw refused_import{name + "." + earlier.name +
                              " now uses a message whose fields are laid out differently; if you have "
                              "renamed a message, change its $Proto.name in the previous schema too" +

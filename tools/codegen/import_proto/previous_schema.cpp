@@ -6,8 +6,8 @@
 
 #include <capnp/dynamic.h>
 
+#include "proto_layout/layout.hpp"
 #include "wire/annotations.hpp"
-#include "wire/layout.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::idl {
@@ -145,9 +145,10 @@ void previous_schema::add_interface(capnp::InterfaceSchema service) {
       (void)shape_of(item.value_or(list));
       return item.has_value();
     };
-    auto& kept = added.methods.emplace_back(previous_method{
-        std::string(*name), wire::is_removed(own), add_message(method.getParamType()),
-        add_message(method.getResultType()), wire::layout_of(method), user_annotations(own, service)});
+    auto& kept = added.methods.emplace_back(
+        previous_method{std::string(*name), wire::is_removed(own), add_message(method.getParamType()),
+                        add_message(method.getResultType()), proto_layout::layout_of(method),
+                        user_annotations(own, service)});
     if (wire::find_annotation(own, wire::proto_idempotency_annotation.id))
       std::erase_if(kept.annotations,
                     [](const auto& text) { return text.starts_with("$Troupe.idempotency("); });

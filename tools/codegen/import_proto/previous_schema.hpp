@@ -45,7 +45,7 @@ struct previous_method {
   bool is_removed = false;
   bool takes_stream = false;
   bool returns_stream = false;
-  std::string layout;  // see `wire::layout_of`
+  std::string layout;  // see `proto_layout::layout_of`
   annotation_texts annotations;
 };
 

@@ -50,6 +50,7 @@ set(purpose_http "The HTTP server and client that the monitoring and gateway lib
 set(purpose_monitoring "The library for health checks, Prometheus metrics and the export of traces.")
 set(purpose_gateway "The library that serves calls over HTTP and gRPC.")
 set(purpose_dashboard "The library that adds the web dashboard to a gateway.")
+set(purpose_proto_layout "The library for schemas that were imported from .proto files.")
 set(purpose_reflection "The library for schemas at run time, JSON and calls without generated code.")
 set(purpose_virtual_actors "The library that hosts virtual actors, topics and singleton jobs.")
 set(purpose_sqlite "The library that stores virtual actors in SQLite.")

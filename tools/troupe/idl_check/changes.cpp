@@ -10,10 +10,10 @@
 #include <troupe/reflection/interface_view.hpp>
 
 #include "base/rpc/annotation_table.hpp"
+#include "proto_layout/layout.hpp"
 #include "protobuf_changes.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
-#include "wire/layout.hpp"
 #include "wire/schema_nodes.hpp"
 #include "wire/schemas/type_changes.hpp"
 
@@ -162,7 +162,7 @@ class service_changes {
 
   void compare_layouts(const method_view& old_method, const method_view& new_method) {
     const auto &old_layout = old_method.info.layout, &new_layout = new_method.info.layout;
-    if (!old_layout.empty() && !new_layout.empty() && !wire::layouts_agree(old_layout, new_layout))
+    if (!old_layout.empty() && !new_layout.empty() && !proto_layout::layouts_agree(old_layout, new_layout))
       add(breaks::wire, all_callers, old_method,
           "imported with another layout, so stored values would be misread; run troupe idl import on the old "
           ".proto file, then on the new one, and keep the schema");

@@ -58,8 +58,8 @@ enum reflection_field { original_request = 2, file_list = 4, extension_list, ser
 /// Returns the query of a `ServerReflectionRequest` and its argument.
 std::pair<reflection_query, std::string> decode_query(std::string_view message) {
   auto records = protobuf::wire_fields(message).records();
-  std::erase_if(records, [](const wire::protobuf_record& record) {
-    return record.type != wire::wire_type::delimited ||
+  std::erase_if(records, [](const proto_layout::protobuf_record& record) {
+    return record.type != proto_layout::wire_type::delimited ||
            record.number < static_cast<unsigned>(reflection_query::file_by_name) ||
            record.number > static_cast<unsigned>(reflection_query::services);
   });

@@ -14,8 +14,8 @@
 #include <troupe/result.hpp>
 
 #include "gateway/protobuf/proto_file.hpp"
+#include "proto_layout/protobuf_record.hpp"
 #include "wire/kj_errors.hpp"
-#include "wire/protobuf_record.hpp"
 
 namespace troupe::protobuf {
 
@@ -50,7 +50,7 @@ std::string too_large_reason(std::size_t max_bytes);
 
 // --- What the decoder and the encoder have in common ---------------------------------------------------
 
-using wire::wire_type;
+using proto_layout::wire_type;
 using wire_format = google::protobuf::internal::WireFormatLite;
 
 /// Returns the wire type of one value. Values of all wire types but `delimited` can be packed.
@@ -86,11 +86,11 @@ struct value_path {
 /// Counts one level of nested messages for as long as it exists.
 class nesting_guard {
  public:
-  /// Throws `conversion_failure` if `depth` is already `wire::max_message_levels`.
+  /// Throws `conversion_failure` if `depth` is already `proto_layout::max_message_levels`.
   explicit nesting_guard(std::size_t& depth) : depth_(depth) {
-    if (depth_ == wire::max_message_levels)
-      throw conversion_failure{"messages are nested more than " + std::to_string(wire::max_message_levels) +
-                               " levels deep"};
+    if (depth_ == proto_layout::max_message_levels)
+      throw conversion_failure{"messages are nested more than " +
+                               std::to_string(proto_layout::max_message_levels) + " levels deep"};
     ++depth_;
   }
   nesting_guard(const nesting_guard&) = delete;

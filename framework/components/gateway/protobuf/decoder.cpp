@@ -69,9 +69,9 @@ auto parse_at(const value_path& path, const auto& parse) {
 }
 
 std::uint64_t take_bits(std::string_view& input, wire_type type) {
-  if (type == wire_type::varint) return wire::take_varint(input);
+  if (type == wire_type::varint) return proto_layout::take_varint(input);
   std::uint64_t bits = 0;
-  wire::take_bytes(input, fixed_size(type)).copy(reinterpret_cast<char*>(&bits), sizeof bits);
+  proto_layout::take_bytes(input, fixed_size(type)).copy(reinterpret_cast<char*>(&bits), sizeof bits);
   return bits;
 }
 
@@ -181,7 +181,7 @@ class message_decoder {
                          static_cast<std::uint32_t>(bytes.size())});
     };
     for (auto input = payload_of(part); !input.empty();) {
-      const auto record = parse_at(path, [&] { return wire::take_record(input, 1); });
+      const auto record = parse_at(path, [&] { return proto_layout::take_record(input, 1); });
       const auto* field = type.find_field(record.number);
       if (field != nullptr && has_wire_type(*field, record.type))
         add(static_cast<std::uint32_t>(field - type.fields.data()), record.payload);

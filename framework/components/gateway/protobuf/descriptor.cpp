@@ -160,7 +160,7 @@ bool is_shallow_enough(const pb::Descriptor& type, std::string_view message, int
   constexpr int levels_of_any = 8;
   std::array<std::string_view, 2> url_and_value;
   while (!message.empty()) {
-    const auto [number, format, payload, whole] = wire::take_record(message, 1);
+    const auto [number, format, payload, whole] = proto_layout::take_record(message, 1);
     if (format != wire_type::delimited) continue;
     if (number <= 2) url_and_value[number - 1] = payload;
     const auto* field = type.FindFieldByNumber(static_cast<int>(number));
@@ -400,7 +400,7 @@ result<std::string> descriptor_set::json_to_binary(const proto_type& type, std::
 result<std::string> descriptor_set::binary_to_json(const proto_type& type, const std::string& binary,
                                                    std::size_t max_bytes) const {
   if (has_any_ &&
-      !is_shallow_enough(*pool_.FindMessageTypeByName(type.name), binary, wire::max_message_levels))
+      !is_shallow_enough(*pool_.FindMessageTypeByName(type.name), binary, proto_layout::max_message_levels))
     return error{code::data_loss,
                  "the content of an Any is malformed or nested too deeply; use the binary encoding"};
   const pb::LogSilencer silencer;  // libprotobuf would warn about each invalid value of a well-known type

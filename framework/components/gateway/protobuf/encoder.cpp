@@ -86,7 +86,7 @@ class message_encoder {
 
   void write_unknown_fields(const proto_type& type, std::string_view bytes) {
     append(bytes);
-    wire::require_unknown_fields(bytes, [&](const wire::protobuf_record& record) {
+    proto_layout::require_unknown_fields(bytes, [&](const proto_layout::protobuf_record& record) {
       const auto* const field = type.find_field(record.number);
       return field != nullptr && has_wire_type(*field, record.type);
     });
@@ -185,7 +185,7 @@ class message_encoder {
     const auto start = output_.size();
     write_content();
     std::string length;
-    wire::append_varint(length, output_.size() - start);
+    proto_layout::append_varint(length, output_.size() - start);
     require_space(length.size() - 1);
     output_.replace(start - 1, 1, length);
   }
@@ -195,7 +195,7 @@ class message_encoder {
   }
 
   void write_varint(std::uint64_t number) {
-    wire::append_varint(output_, number);
+    proto_layout::append_varint(output_, number);
     require_space(0);
   }
 

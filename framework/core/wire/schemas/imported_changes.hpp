@@ -1,9 +1,9 @@
 // Checks that two versions of a method that was imported from a .proto file read each other's messages.
 //
-// Replicas convert such messages by field number (wire/layout.hpp), so Cap'n Proto's ordinals and offsets do
-// not matter. The rules are those of protobuf's "Updating A Message Type". Of the changes that it calls
-// conditionally safe, only those are accepted after which a value either arrives intact or fails the call:
-// between 32 and 64 bits, between an enum and a signed integer, and between string and bytes.
+// Replicas convert such messages by field number (proto_layout/layout.hpp), so Cap'n Proto's ordinals and
+// offsets do not matter. The rules are those of protobuf's "Updating A Message Type". Of the changes that it
+// calls conditionally safe, only those are accepted after which a value either arrives intact or fails the
+// call: between 32 and 64 bits, between an enum and a signed integer, and between string and bytes.
 #pragma once
 
 #include <cstdint>

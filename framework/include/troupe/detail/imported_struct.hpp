@@ -7,7 +7,7 @@
 
 namespace troupe::detail {
 
-/// Calls `wire::unknown_field_parser::parse`. REQUIRES: `type` is compiled into the program.
+/// Calls `proto_layout::unknown_field_parser::parse`. REQUIRES: `type` is compiled into the program.
 opaque_value parse_unknown_fields(capnp::AnyStruct::Reader source, capnp::StructSchema type,
                                   decode_budget& budget);
 

@@ -2,6 +2,7 @@
 add_library(troupe_test_legacy_proto STATIC)
 target_link_libraries(troupe_test_legacy_proto PUBLIC troupe_static_troupe)
 set(_TROUPE_IDL_USES_PRECOMPILED OFF)
+set(_TROUPE_IDL_LINKS_STATIC ON)
 troupe_add_idl(troupe_test_legacy_proto protos/legacy.proto IMPORT_DIRS protos)
 
 troupe_add_test(protobuf

@@ -3,7 +3,7 @@
 #include "components/gateway/protobuf/mapped_service.hpp"
 #include "gateway/protobuf/published_files.hpp"
 #include "idl_check/changes.hpp"
-#include "wire/layout.hpp"
+#include "proto_layout/layout.hpp"
 
 namespace protobuf_test {
 namespace {
@@ -137,8 +137,8 @@ TEST_CASE("a running service can be the previous schema") {
                                                .keeps_service_annotations = keeps_annotations})
                                .value())
             .value();
-    CHECK(troupe::wire::layouts_agree(replica[0].methods()[0].info.layout,
-                                      services[0].methods()[0].info.layout));
+    CHECK(troupe::proto_layout::layouts_agree(replica[0].methods()[0].info.layout,
+                                              services[0].methods()[0].info.layout));
     CHECK(services[0].methods()[0].expose.has_value() == keeps_annotations);
     CHECK(services[0].methods()[0].signature().starts_with("get (c :Text, a :Text)"));
   }

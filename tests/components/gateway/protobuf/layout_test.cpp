@@ -2,12 +2,12 @@
 #include "components/gateway/protobuf/imported_service.hpp"
 #include "components/gateway/protobuf/mapped_service.hpp"
 #include "components/gateway/protobuf/random_message.hpp"
-#include "wire/layout_converter.hpp"
+#include "proto_layout/layout_converter.hpp"
 
 namespace protobuf_test {
 namespace {
 
-using troupe::wire::layout_converter;
+using troupe::proto_layout::layout_converter;
 
 /// A method that takes and returns one message type.
 struct schema_version {
@@ -155,8 +155,8 @@ TEST_CASE("a layout whose fields share their space is rejected") {
     // One struct with two pointers, which are the bytes fields 1 and 2.
     return std::string{2, 0, 'M', 0, 0, 0, 2, 2, 1, 9, 0, 2, 9, offset};
   };
-  CHECK(troupe::wire::layout::parse(with_second_field_at(1)).has_value());
-  CHECK_FALSE(troupe::wire::layout::parse(with_second_field_at(0)).has_value());
+  CHECK(troupe::proto_layout::layout::parse(with_second_field_at(1)).has_value());
+  CHECK_FALSE(troupe::proto_layout::layout::parse(with_second_field_at(0)).has_value());
 }
 
 TEST_CASE("a truncated layout is rejected, and a corrupt one does no harm") {

@@ -9,7 +9,7 @@
 #include "components/gateway/protobuf/imported_service.hpp"
 #include "components/gateway/protobuf/mapped_service.hpp"
 #include "components/gateway/protobuf/random_message.hpp"
-#include "wire/layout_converter.hpp"
+#include "proto_layout/layout_converter.hpp"
 
 namespace protobuf_test::unions {
 
@@ -56,8 +56,8 @@ void check_round_trip(const troupe::protobuf::method_mapping& gateway, const imp
   REQUIRE(troupe::reflection::fill_params(gateway.method(),
                                           troupe::reflection::to_json_text(root.asReader()).value(),
                                           copy.initRoot<capnp::DynamicStruct>(gateway.method().params)));
-  const auto converter = troupe::wire::layout_converter::create(replica.method("Echo").method().info.layout,
-                                                                gateway.method().info.layout);
+  const auto converter = troupe::proto_layout::layout_converter::create(
+      replica.method("Echo").method().info.layout, gateway.method().info.layout);
   REQUIRE(converter);
   const auto received = converter->convert_request(copy.getRoot<capnp::AnyPointer>());
   REQUIRE(seen->ParseFromString(

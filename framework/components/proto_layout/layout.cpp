@@ -1,4 +1,4 @@
-#include "wire/layout.hpp"
+#include "proto_layout/layout.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -8,12 +8,12 @@
 #include <unordered_map>
 #include <utility>
 
+#include "proto_layout/protobuf_record.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/message_converter.hpp"
-#include "wire/protobuf_record.hpp"
 
-namespace troupe::wire {
+namespace troupe::proto_layout {
 
 namespace {
 
@@ -23,9 +23,9 @@ constexpr std::uint32_t kind_count = 16;  // a field's flags are a multiple of t
 using schema_field = capnp::StructSchema::Field;
 
 /// `encoding` is `$Proto.encoding` or `$Proto.keyEncoding`, which may be among the annotations of `declared`.
-value_kind kind_of(capnp::Type type, schema_field declared, const known_annotation& encoding) {
+value_kind kind_of(capnp::Type type, schema_field declared, const wire::known_annotation& encoding) {
   using enum value_kind;
-  const auto name = text_annotation(declared.getProto().getAnnotations(), encoding.id);
+  const auto name = wire::text_annotation(declared.getProto().getAnnotations(), encoding.id);
   if (type.isBool()) return boolean;
   if (type.isFloat32() || type.isFloat64()) return type.isFloat32() ? fixed32 : fixed64;
   if (type.isInt64() || type.isUInt64()) return name == "fixed" ? fixed64 : name == "zigzag" ? sint64 : int64;
@@ -35,7 +35,7 @@ value_kind kind_of(capnp::Type type, schema_field declared, const known_annotati
 }
 
 std::optional<capnp::Type> stream_item_of(capnp::StructSchema list) {
-  return list.getFields().size() == 1 ? item_type(list.getFields()[0]) : std::nullopt;
+  return list.getFields().size() == 1 ? wire::item_type(list.getFields()[0]) : std::nullopt;
 }
 
 class layout_writer {
@@ -70,20 +70,20 @@ class layout_writer {
   }
 
   /// `declared` has the annotations. It differs from `field` for the key and the value of a map.
-  layout_field describe(schema_field field, schema_field declared, const known_annotation& encoding) {
-    layout_field described{.number = static_cast<std::uint32_t>(proto_number(field).value_or(0)),
+  layout_field describe(schema_field field, schema_field declared, const wire::known_annotation& encoding) {
+    layout_field described{.number = static_cast<std::uint32_t>(wire::proto_number(field).value_or(0)),
                            .offset = field.getProto().getSlot().getOffset()};
     auto type = field.getType();
-    if (const auto map = map_of(type)) {
+    if (const auto map = wire::map_of(type)) {
       described.kind = value_kind::message;
       described.flags = layout_field::repeated | layout_field::map;
       described.type = add_type({map->key.getContainingStruct(), field});
       return described;
     }
-    if (is_optional(field)) described.flags |= layout_field::has_presence;
-    if (is_removed(field.getProto().getAnnotations())) described.flags |= layout_field::removed;
+    if (wire::is_optional(field)) described.flags |= layout_field::has_presence;
+    if (wire::is_removed(field.getProto().getAnnotations())) described.flags |= layout_field::removed;
     if (type.isList()) described.flags |= layout_field::repeated, type = type.asList().getElementType();
-    if (const auto value = wrapped_value(type))
+    if (const auto value = wire::wrapped_value(type))
       described.flags |= layout_field::wrapped, type = value->getType();
     described.kind = kind_of(type, declared, encoding);
     if (type.isStruct()) described.type = index_of(type.asStruct());
@@ -96,7 +96,7 @@ class layout_writer {
       if (proto.isGroup()) add_fields(field.getType().asStruct(), by_ordinal);
       if (proto.isGroup() || field.getType().isVoid()) continue;
       auto& added = by_ordinal[proto.getOrdinal().getExplicit()] =
-          describe(field, field, proto_encoding_annotation);
+          describe(field, field, wire::proto_encoding_annotation);
       if (proto.getDiscriminantValue() == capnp::schema::Field::NO_DISCRIMINANT) continue;
       added.flags |= layout_field::in_union | layout_field::has_presence;
       added.tag_offset = scope.getProto().getStruct().getDiscriminantOffset();
@@ -107,9 +107,9 @@ class layout_writer {
   void write_type(const pending_type& type) {
     std::map<std::uint32_t, layout_field> fields;
     if (type.map) {
-      const auto entry = *map_of(type.map->getType());
-      (fields[0] = describe(entry.key, *type.map, proto_key_encoding_annotation)).number = 1;
-      (fields[1] = describe(entry.value, *type.map, proto_encoding_annotation)).number = 2;
+      const auto entry = *wire::map_of(type.map->getType());
+      (fields[0] = describe(entry.key, *type.map, wire::proto_key_encoding_annotation)).number = 1;
+      (fields[1] = describe(entry.value, *type.map, wire::proto_encoding_annotation)).number = 2;
     } else {
       add_fields(type.schema, fields);
     }
@@ -131,7 +131,7 @@ class layout_writer {
 
   std::string output_;
   std::deque<pending_type> types_;
-  std::unordered_map<capnp::Schema, std::uint32_t, schema_hash> indexes_;
+  std::unordered_map<capnp::Schema, std::uint32_t, wire::schema_hash> indexes_;
   std::size_t field_count_ = 0;
 };
 
@@ -180,10 +180,10 @@ layout_type take_type(std::string_view& input) {
 }  // namespace
 
 std::optional<layout> layout::parse(std::string_view encoded) {
-  const auto signature = signature_of(encoded);
+  const auto signature = wire::signature_of(encoded);
   if (signature.empty()) return std::nullopt;
   layout parsed{.takes_stream = (signature[0] & 1) != 0, .returns_stream = (signature[0] & 2) != 0};
-  const auto status = catch_kj_errors("", [&] {
+  const auto status = wire::catch_kj_errors("", [&] {
     take_bytes(encoded, take_varint(encoded));
     parsed.request_type = static_cast<std::uint32_t>(take_varint(encoded));
     parsed.response_type = static_cast<std::uint32_t>(take_varint(encoded));
@@ -196,7 +196,7 @@ std::optional<layout> layout::parse(std::string_view encoded) {
 }
 
 std::string layout_of(capnp::InterfaceSchema::Method method) {
-  const auto name = text_annotation(method.getProto().getAnnotations(), proto_name_annotation.id);
+  const auto name = wire::text_annotation(method.getProto().getAnnotations(), wire::proto_name_annotation.id);
   return name ? layout_writer().write(*name, method.getParamType(), method.getResultType()) : std::string();
 }
 
@@ -227,4 +227,4 @@ bool layouts_agree(std::string_view first, std::string_view second) {
   return true;
 }
 
-}  // namespace troupe::wire
+}  // namespace troupe::proto_layout

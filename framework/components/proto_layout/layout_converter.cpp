@@ -1,4 +1,4 @@
-#include "wire/layout_converter.hpp"
+#include "proto_layout/layout_converter.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -10,13 +10,13 @@
 
 #include <troupe/detail/imported_struct.hpp>
 
+#include "proto_layout/protobuf_record.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
-#include "wire/protobuf_record.hpp"
 #include "wire/stream.hpp"
 #include "wire/text.hpp"
 
-namespace troupe::wire {
+namespace troupe::proto_layout {
 
 namespace {
 
@@ -97,7 +97,7 @@ class protobuf_writer {
           load_bits(value.getDataSection(), field.tag_offset, 16) != field.tag)
         continue;
       if (field.number == 0)
-        write_unknown_fields(type, bytes_of(pointer_at(value, field.offset).getAs<capnp::Data>()));
+        write_unknown_fields(type, wire::bytes_of(pointer_at(value, field.offset).getAs<capnp::Data>()));
       else if (field.is_pointer())
         write_pointer(field, pointer_at(value, field.offset), level);
       else
@@ -144,8 +144,8 @@ class protobuf_writer {
 
   /// Text is Data that ends with a NUL.
   static std::string_view content_of(const layout_field& field, capnp::Data::Reader blob) {
-    return bytes_of(blob).substr(0,
-                                 blob.size() - (field.kind == value_kind::text && blob.size() > 0 ? 1 : 0));
+    return wire::bytes_of(blob).substr(
+        0, blob.size() - (field.kind == value_kind::text && blob.size() > 0 ? 1 : 0));
   }
 
   void write_message(const layout_field& field, capnp::AnyStruct::Reader value, int level) {
@@ -404,11 +404,11 @@ std::shared_ptr<const layout_converter> layout_converter::create(std::string_vie
   return converter;
 }
 
-message_ptr layout_converter::convert_request(capnp::AnyPointer::Reader request) const {
-  item_envelope item({});
+wire::message_ptr layout_converter::convert_request(capnp::AnyPointer::Reader request) const {
+  wire::item_envelope item({});
   convert_message(caller_, caller_.request_type, request, replica_, replica_.request_type, growth_factor_,
                   [&] { return item.content(); });
-  return std::make_unique<message>(copy_to_frame(item.message()), frame_limits());
+  return std::make_unique<wire::message>(wire::copy_to_frame(item.message()), wire::frame_limits());
 }
 
 void layout_converter::convert_response(capnp::AnyPointer::Reader response,
@@ -428,12 +428,12 @@ opaque_value unknown_field_parser::parse(capnp::AnyStruct::Reader source,
                                          detail::decode_budget& budget) const {
   constexpr std::size_t failure_cost = 64u << 10;  // limits the slow exceptions that one message can cause
   const auto& type = layout_.types[layout_.request_type];
-  const auto unknown = bytes_of(pointer_at(source, 0).getAs<capnp::Data>());
+  const auto unknown = wire::bytes_of(pointer_at(source, 0).getAs<capnp::Data>());
   const auto is_known = [&](const protobuf_record& record) { return find_field(type, record) != nullptr; };
   if (!budget.may_parse_unknown_fields) return require_unknown_fields(unknown, is_known), opaque_value();
   opaque_value parsed;
   std::size_t used_bytes = 0;
-  const auto status = catch_kj_errors("", [&] {
+  const auto status = wire::catch_kj_errors("", [&] {
     bool has_known = false;
     for (auto rest = unknown; !has_known && !rest.empty();) has_known = is_known(take_record(rest, 1));
     if (!has_known) return;
@@ -447,16 +447,17 @@ opaque_value unknown_field_parser::parse(capnp::AnyStruct::Reader source,
   return parsed;
 }
 
-}  // namespace troupe::wire
+}  // namespace troupe::proto_layout
 
 std::shared_ptr<const troupe::wire::message_converter> troupe::wire::make_message_converter(
     std::string_view replica, std::string_view caller) {
-  return wire::layout_converter::create(replica, caller);
+  return proto_layout::layout_converter::create(replica, caller);
 }
 
 troupe::opaque_value troupe::detail::parse_unknown_fields(capnp::AnyStruct::Reader source,
                                                           capnp::StructSchema type, decode_budget& budget) {
   if (pointer_at(source, 0).isNull()) return {};
-  thread_local std::unordered_map<capnp::Schema, wire::unknown_field_parser, wire::schema_hash> parsers;
+  thread_local std::unordered_map<capnp::Schema, proto_layout::unknown_field_parser, wire::schema_hash>
+      parsers;
   return parsers.try_emplace(type, type).first->second.parse(source, budget);
 }

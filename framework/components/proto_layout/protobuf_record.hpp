@@ -7,7 +7,7 @@
 
 #include <kj/debug.h>
 
-namespace troupe::wire {
+namespace troupe::proto_layout {
 
 inline void append_varint(std::string& output, std::uint64_t value) {
   for (; value >= 0x80; value >>= 7) output += static_cast<char>(value | 0x80);
@@ -83,4 +83,4 @@ void require_unknown_fields(std::string_view bytes, const auto& is_known) {
   }
 }
 
-}  // namespace troupe::wire
+}  // namespace troupe::proto_layout

@@ -14,7 +14,7 @@
 
 #include <capnp/schema.h>
 
-namespace troupe::wire {
+namespace troupe::proto_layout {
 
 /// How a value is encoded in Protocol Buffers, which also determines its size. The numbers are part of the
 /// wire format.
@@ -81,4 +81,4 @@ std::string layout_of(capnp::StructSchema type);
 /// because every ordinal that both define has the same meaning.
 bool layouts_agree(std::string_view first, std::string_view second);
 
-}  // namespace troupe::wire
+}  // namespace troupe::proto_layout

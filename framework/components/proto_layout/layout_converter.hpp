@@ -2,8 +2,7 @@
 //
 // For a call, it writes a message in protobuf's wire format with one layout, and reads it with the other.
 // Caller and replica therefore see what two gRPC programs with those versions would see, including unknown
-// fields. Unlike the module `protobuf`, it needs neither the other side's schema nor libprotobuf, so every
-// service has it.
+// fields. Unlike the module `protobuf`, it needs neither the other side's schema nor libprotobuf.
 //
 // Other messages, such as stored ones, carry no layout. Their fields keep their places, so only their unknown
 // fields are parsed again.
@@ -18,16 +17,16 @@
 
 #include <troupe/values.hpp>
 
-#include "wire/layout.hpp"
+#include "proto_layout/layout.hpp"
 #include "wire/message_converter.hpp"
 
-namespace troupe::wire {
+namespace troupe::proto_layout {
 
 /// Immutable, and therefore thread-safe. The conversions accept untrusted messages. They throw
 /// `kj::Exception` if a message is malformed, has more than 100 levels, has a known field among its unknown
 /// ones, has a number that the other version would truncate, or would grow by more than 64 MiB or out of
 /// proportion to its size.
-class layout_converter final : public message_converter {
+class layout_converter final : public wire::message_converter {
  public:
   /// Returns null if one of the encoded layouts is malformed, or if that of the caller is far larger than
   /// another version of the schema could be.
@@ -36,7 +35,7 @@ class layout_converter final : public message_converter {
   std::size_t bytes() const override { return bytes_; }
   bool takes_stream() const override { return replica_.takes_stream; }
   bool returns_stream() const override { return replica_.returns_stream; }
-  message_ptr convert_request(capnp::AnyPointer::Reader request) const override;
+  wire::message_ptr convert_request(capnp::AnyPointer::Reader request) const override;
   void convert_response(capnp::AnyPointer::Reader response,
                         const std::function<capnp::AnyPointer::Builder()>& output) const override;
 
@@ -65,4 +64,4 @@ class unknown_field_parser {
   std::size_t growth_factor_ = 0;
 };
 
-}  // namespace troupe::wire
+}  // namespace troupe::proto_layout
