@@ -60,7 +60,7 @@ attempt_response to_attempt_response(const wire::reply& reply, node_id node) {
 }
 
 /// Fails `broadcast` if any of its calls has failed.
-void summarize_failures(outgoing_call& broadcast, const connection_pool& connections) {
+void summarize_failures(outgoing_call& broadcast, const peer_connections& connections) {
   const auto& calls = *broadcast.replica_calls;
   const auto has_failed = [](const call_ptr& call) { return call->failure() != nullptr; };
   const auto first = std::ranges::find_if(calls, has_failed);

@@ -18,10 +18,10 @@
 #include "net/timer.hpp"
 #include "router/calls/router_core.hpp"
 #include "router/channel_impl.hpp"
-#include "router/connection_pool.hpp"
 #include "router/open_actor_calls.hpp"
 #include "router/open_streams.hpp"
 #include "router/outgoing_call.hpp"
+#include "router/peer_connections.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/connection_stats.hpp"
 #include "runtime/node_context.hpp"
@@ -35,7 +35,7 @@ namespace messages {
 struct explain;
 }
 
-class router_actor final : public runtime::pinned_actor, private connection_pool::listener {
+class router_actor final : public runtime::pinned_actor, private peer_connections::listener {
  public:
   router_actor(const runtime::node_context& context, net::event_loop& loop, const router::options& options,
                std::shared_ptr<channel_impl> call_channel, retry::budget_factory make_budget);
@@ -142,7 +142,7 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   router_core core_;
   std::unique_ptr<net::timer> timer_;
   std::shared_ptr<runtime::inbox<wire::frame>> local_requests_;
-  connection_pool connections_;
+  peer_connections connections_;
   open_streams streams_;
   std::size_t published_stream_count_ = 0;
   runtime::inbox<node_change> node_changes_;

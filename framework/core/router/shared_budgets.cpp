@@ -17,7 +17,7 @@ struct locked_budget {
 
   const retry::budget_params params;
   std::mutex mutex;  // Guards the next two members.
-  retry::budget tokens;
+  retry::token_bucket tokens;
   time_point clock;  // The latest time that any router has passed. The budget's time must not run backward.
 };
 

@@ -2,7 +2,7 @@
 // number of event loops does not affect how much the node retries.
 #pragma once
 
-#include "router/retry/budget.hpp"
+#include "router/retry/token_bucket.hpp"
 
 namespace troupe::router {
 

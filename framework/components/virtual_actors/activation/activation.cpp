@@ -113,9 +113,10 @@ activation::cold_state& activation::cold_fields() {
   return *cold_;
 }
 
-inbox& activation::messages() {
+message_delivery& activation::messages() {
   auto& created = cold_fields().messages;
-  if (!created) created = std::make_unique<inbox>(storage_, [this] { runtime().on_alarm_changed(*this); });
+  if (!created)
+    created = std::make_unique<message_delivery>(storage_, [this] { runtime().on_alarm_changed(*this); });
   return *created;
 }
 

@@ -20,7 +20,7 @@
 #include "virtual_actors/transaction/actor_storage.hpp"
 #include "virtual_actors/transaction/collection_edits.hpp"
 #include "virtual_actors/transaction/due_entries.hpp"
-#include "virtual_actors/transaction/inbox.hpp"
+#include "virtual_actors/transaction/message_delivery.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -99,7 +99,7 @@ class activation final : public activation_interface, private actor_storage::lis
   /// Records that the store has an entry that is due at `due`, or a message in the inbox if that is 0.
   void expect_entry(std::uint64_t due);
   /// Returns the actor's inbox, or null if it has had no message.
-  const inbox* messages_if_any() const { return cold_ ? cold_->messages.get() : nullptr; }
+  const message_delivery* messages_if_any() const { return cold_ ? cold_->messages.get() : nullptr; }
   /// Returns the time at which `run_next_due` next has work, or `never`. It has passed if the activation has
   /// ended.
   time_point next_alarm() const;
@@ -179,7 +179,7 @@ class activation final : public activation_interface, private actor_storage::lis
     std::map<std::string, scheduled_timer> timers;
     std::list<task<>> spawned;
     due_entries due;
-    std::unique_ptr<inbox> messages;
+    std::unique_ptr<message_delivery> messages;
     work_source last_source = work_source::inbox;
     std::string firing_reminder;         // its entry's name; cleared if a sealed change touches the entry
     std::string suspect_call;            // the name of this turn's call, if it may be a suspect
@@ -203,7 +203,7 @@ class activation final : public activation_interface, private actor_storage::lis
 
   const runtime_context& runtime() const { return storage_.runtime(); }
   cold_state& cold_fields();
-  inbox& messages();
+  message_delivery& messages();
   void require_turn(const char* operation) const;
   /// Returns what the running handler or hook may see.
   read_view view() const;

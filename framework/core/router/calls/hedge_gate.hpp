@@ -20,7 +20,7 @@
 #include <troupe/time.hpp>
 
 #include "base/rpc/load_report.hpp"
-#include "router/retry/budget.hpp"
+#include "router/retry/token_bucket.hpp"
 
 namespace troupe::router {
 
@@ -57,7 +57,7 @@ class hedge_gate {
   };
 
   std::map<target, stall_record> stalls_;  // empty while nothing stalls
-  retry::budget budget_;
+  retry::token_bucket budget_;
   /// For each replica index, the time until which that replica counts as overloaded.
   std::vector<time_point> hot_until_;
 };

@@ -25,8 +25,8 @@
 #include "router/calls/options.hpp"
 #include "router/calls/owner_routing.hpp"
 #include "router/calls/traffic_split.hpp"
-#include "router/retry/budget.hpp"
 #include "router/retry/throttle.hpp"
+#include "router/retry/token_bucket.hpp"
 
 namespace troupe::router {
 

@@ -3,9 +3,9 @@
 
 #include <troupe/random.hpp>
 
-#include "router/retry/budget.hpp"
 #include "router/retry/options.hpp"
 #include "router/retry/retry_policy.hpp"
+#include "router/retry/token_bucket.hpp"
 
 namespace {
 
@@ -32,7 +32,7 @@ TEST_CASE("the retry budget is a token bucket that is refilled by calls and by t
   options config;
   config.initial_budget = 2;
   config.max_budget = 5;
-  budget bucket(config.retry_budget(), start);
+  token_bucket bucket(config.retry_budget(), start);
 
   SUBCASE("the budget starts at its initial balance and denies a retry below one token") {
     CHECK(bucket.spend(start));
@@ -63,7 +63,7 @@ TEST_CASE("the retry budget is a token bucket that is refilled by calls and by t
   }
   SUBCASE("tokens earned by calls decay while the time-based refill continues") {
     config.max_budget = 1000;
-    budget large_bucket(config.retry_budget(), start);
+    token_bucket large_bucket(config.retry_budget(), start);
     for (int i = 0; i < 1000; ++i) large_bucket.earn(start);
     CHECK(large_bucket.balance(start) == doctest::Approx(102));
     CHECK(large_bucket.balance(start + 5s) < 55);
@@ -145,7 +145,7 @@ TEST_CASE(
 }
 
 TEST_CASE("the hedge budget earns one token for every fifty calls, is capped, and is not refilled by time") {
-  budget bucket(options{}.hedge_budget(), start);
+  token_bucket bucket(options{}.hedge_budget(), start);
   CHECK(bucket.spend(start));
   CHECK_FALSE(bucket.spend(start + 1h));
   for (int i = 0; i < 49; ++i) bucket.earn(start);

@@ -1,4 +1,4 @@
-#include "virtual_actors/transaction/inbox.hpp"
+#include "virtual_actors/transaction/message_delivery.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -57,7 +57,7 @@ void report_dead_letter(actor_storage& stored, const std::string& subject, const
   });
 }
 
-void inbox::on_sealed(const staged_changes& changes) {
+void message_delivery::on_sealed(const staged_changes& changes) {
   if (delivery_) {
     const auto& place = delivery_->is_in_inbox ? changes.inbox : changes.own;
     delivery_->is_removed |= place.touches(delivery_->name) && place.find(delivery_->name) == nullptr;
@@ -67,12 +67,12 @@ void inbox::on_sealed(const staged_changes& changes) {
   std::erase_if(page_, [&](const storage::entry& waiting) { return changes.inbox.touches(waiting.name); });
 }
 
-bool inbox::has_work() const {
+bool message_delivery::has_work() const {
   if (delivery_) return delivery_->has_ended || delivery_->is_removed;
   return !page_.empty() || (may_have_messages_ && (!last_change_ || !last_change_->is_pending()));
 }
 
-task<> inbox::advance() {
+task<> message_delivery::advance() {
   if (delivery_) co_await settle();
   if (page_.empty() && may_have_messages_) {
     // Waiting for the commit also limits the messages that a crash can interrupt to one page.
@@ -93,7 +93,7 @@ task<> inbox::advance() {
 
 // --- Starting a delivery -------------------------------------------------------------------------------
 
-std::optional<located_message> inbox::parse(storage::entry entry, bool is_in_inbox) {
+std::optional<located_message> message_delivery::parse(storage::entry entry, bool is_in_inbox) {
   auto message = durable_message::parse(entry.bytes);
   if (message) return located_message{std::move(*message), std::move(entry.name), is_in_inbox};
   remove_message(stored_, {{}, entry.name, is_in_inbox});
@@ -104,7 +104,7 @@ std::optional<located_message> inbox::parse(storage::entry entry, bool is_in_inb
   return std::nullopt;
 }
 
-task<> inbox::start_next() {
+task<> message_delivery::start_next() {
   auto found = parse(std::move(page_.front()), true);
   page_.pop_front();
   if (!found) co_return;
@@ -115,7 +115,7 @@ task<> inbox::start_next() {
   co_await start(std::move(*found), due_since);
 }
 
-task<bool> inbox::passes_hold(const located_message& found) {
+task<bool> message_delivery::passes_hold(const located_message& found) {
   if (stored_.head().held_senders == 0) co_return true;
   const auto hold = co_await stored_.get(hold_name(found.message.sender));
   if (!hold || found.message.number <= decode_number(*hold)) co_return true;
@@ -125,14 +125,14 @@ task<bool> inbox::passes_hold(const located_message& found) {
   co_return false;
 }
 
-task<> inbox::run_due(storage::entry due) {
+task<> message_delivery::run_due(storage::entry due) {
   if (kind_of_entry(due.name) == entry_kind::hold) co_return co_await release_hold(due);
   const auto due_since = due.due;
   auto found = parse(std::move(due), false);
   if (found) co_await start(std::move(*found), due_since);
 }
 
-void inbox::update_in_place(const located_message& found) {
+void message_delivery::update_in_place(const located_message& found) {
   const auto& message = found.message;
   if (found.is_in_inbox)
     stored_.stage().inbox.put(found.name, {message.number, message.serialize()});
@@ -140,7 +140,7 @@ void inbox::update_in_place(const located_message& found) {
     stored_.stage().own.put(found.name, {message.retry.not_before, message.serialize()});
 }
 
-task<> inbox::start(located_message found, std::uint64_t due_since) {
+task<> message_delivery::start(located_message found, std::uint64_t due_since) {
   const auto& runtime = stored_.runtime();
   const bool may_run =
       co_await begin_retry(stored_, found.message.retry, found.message.describe(), due_since);
@@ -152,7 +152,7 @@ task<> inbox::start(located_message found, std::uint64_t due_since) {
   (delivery_->call = run_call(*delivery_)).start();
 }
 
-task<> inbox::run_call(delivery& current) {
+task<> message_delivery::run_call(delivery& current) {
   const auto& runtime = stored_.runtime();
   // Unlike the inbox, the actor's own entries can show a change that is not durable yet.
   if (!current.is_in_inbox) co_await wait_for_gate(stored_.gate());
@@ -186,7 +186,7 @@ task<> inbox::run_call(delivery& current) {
 
 // --- The handler's turn --------------------------------------------------------------------------------
 
-std::uint64_t inbox::accept(std::uint64_t token) {
+std::uint64_t message_delivery::accept(std::uint64_t token) {
   if (!delivery_ || delivery_->token != token || delivery_->is_removed ||
       delivery_->message.retry.has_committed)
     return 0;
@@ -194,12 +194,12 @@ std::uint64_t inbox::accept(std::uint64_t token) {
   return delivery_->deadline;
 }
 
-void inbox::record_early_commit() {
+void message_delivery::record_early_commit() {
   delivery_->message.retry.has_committed = true;
   update_in_place(*delivery_);
 }
 
-void inbox::record_success() {
+void message_delivery::record_success() {
   remove_message(stored_, *delivery_);
   clear_suspicion();
   stored_.stage().on_durable.emplace_back(
@@ -208,11 +208,11 @@ void inbox::record_success() {
 
 // --- After a delivery ----------------------------------------------------------------------------------
 
-void inbox::clear_suspicion() {
+void message_delivery::clear_suspicion() {
   if (!stored_.head().suspects.empty()) clear_suspect(stored_, describe_delivery());
 }
 
-task<> inbox::record_failure(const error& failure) {
+task<> message_delivery::record_failure(const error& failure) {
   const auto& runtime = stored_.runtime();
   auto& retry = delivery_->message.retry;
   const auto reason = to_string(failure.code) + ": " + failure.message;
@@ -228,7 +228,7 @@ task<> inbox::record_failure(const error& failure) {
   delivery_->is_removed = true;
 }
 
-task<> inbox::settle() {
+task<> message_delivery::settle() {
   stored_.require_usable();
   if (!delivery_->is_removed && delivery_->failure) co_await record_failure(*delivery_->failure);
   if (!delivery_->is_removed) record_success();  // an interceptor has responded in place of the handler
@@ -237,7 +237,7 @@ task<> inbox::settle() {
   delivery_.reset();
 }
 
-task<> inbox::set_aside(located_message found) {
+task<> message_delivery::set_aside(located_message found) {
   auto& message = found.message;
   if (!message.retry.is_dead)
     stored_.runtime().log_error(message.describe() + " of " + stored_.name() +
@@ -263,7 +263,7 @@ task<> inbox::set_aside(located_message found) {
   changes.own.put(found.name, {message.retry.not_before, message.serialize()});
 }
 
-task<> inbox::release_hold(const storage::entry& hold) {
+task<> message_delivery::release_hold(const storage::entry& hold) {
   auto names = name_range::starting_with(entry_name(entry_kind::waiting_message, hold.name.substr(1)));
   auto query = names.query(messages_per_page);
   auto page = co_await stored_.read(std::move(query), 1);

@@ -1,13 +1,13 @@
-#include "router/retry/budget.hpp"
+#include "router/retry/token_bucket.hpp"
 
 #include <algorithm>
 
 namespace troupe::retry {
 
-budget::budget(const budget_params& params, time_point now)
+token_bucket::token_bucket(const budget_params& params, time_point now)
     : params_(params), tokens_(params.initial), updated_at_(now) {}
 
-double budget::balance(time_point now) const {
+double token_bucket::balance(time_point now) const {
   const double elapsed = to_seconds(now - updated_at_);
   const double half_life = to_seconds(params_.half_life);
   // Let the time-based refill reach at least one token, so that a client with very few calls can still retry.
@@ -17,17 +17,17 @@ double budget::balance(time_point now) const {
   return idle_balance + (tokens_ - idle_balance) / (1 + elapsed / half_life);
 }
 
-void budget::update_balance(time_point now) {
+void token_bucket::update_balance(time_point now) {
   tokens_ = balance(now);
   updated_at_ = now;
 }
 
-void budget::earn_for(std::uint32_t calls, time_point now) {
+void token_bucket::earn_for(std::uint32_t calls, time_point now) {
   update_balance(now);
   tokens_ = std::min(params_.max_balance, tokens_ + calls * params_.per_call);
 }
 
-bool budget::spend(time_point now) {
+bool token_bucket::spend(time_point now) {
   update_balance(now);
   if (tokens_ < 1) return false;
   tokens_ -= 1;
@@ -36,7 +36,7 @@ bool budget::spend(time_point now) {
 
 std::unique_ptr<budget_handle> make_own_budget(const std::string&, const budget_params& params,
                                                time_point now) {
-  return std::make_unique<budget>(params, now);
+  return std::make_unique<token_bucket>(params, now);
 }
 
 }  // namespace troupe::retry

@@ -41,7 +41,7 @@ struct node_change {
   endpoint address;
 };
 
-class connection_pool final : public net::connection::owner {
+class peer_connections final : public net::connection::owner {
  public:
   /// Receives connection events. Every callback except `on_unresponsive` may call back into the pool to send,
   /// dial or disconnect.
@@ -91,10 +91,10 @@ class connection_pool final : public net::connection::owner {
   };
 
   /// All arguments must outlive the pool.
-  connection_pool(const runtime::node_context& context, net::event_loop& loop, listener& event_listener)
+  peer_connections(const runtime::node_context& context, net::event_loop& loop, listener& event_listener)
       : context_(context), loop_(loop), listener_(event_listener) {}
-  connection_pool(const connection_pool&) = delete;
-  connection_pool& operator=(const connection_pool&) = delete;
+  peer_connections(const peer_connections&) = delete;
+  peer_connections& operator=(const peer_connections&) = delete;
 
   /// Applies a membership update for another node. Closes the connection if the node has changed its address,
   /// or has left the cluster without draining first.

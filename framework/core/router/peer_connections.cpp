@@ -1,4 +1,4 @@
-#include "router/connection_pool.hpp"
+#include "router/peer_connections.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -54,7 +54,7 @@ std::size_t max_partial_bytes(const wire::frame_limits& limits) {
 
 /// Frees partly received messages whose attempts are no longer in flight, without waiting for more data from
 /// the peer.
-void discard_abandoned_messages(net::connection& connection, const connection_pool::listener& attempts) {
+void discard_abandoned_messages(net::connection& connection, const peer_connections::listener& attempts) {
   connection.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t) {
     const auto attempt = wire::peek_attempt(received);
     return !attempt || attempts.is_in_flight(*attempt, node_id{connection.tag});
@@ -65,7 +65,7 @@ void discard_abandoned_messages(net::connection& connection, const connection_po
 
 // --- Membership ----------------------------------------------------------------------------------------
 
-void connection_pool::update_node(const node_change& change, time_point now) {
+void peer_connections::update_node(const node_change& change, time_point now) {
   const auto id = change.view.self.node;
   auto& remote = peers_[id];
   const auto has_moved = remote.connection && remote.address != change.address;
@@ -84,7 +84,7 @@ void connection_pool::update_node(const node_change& change, time_point now) {
   if (is_gone && !remote.connection) peers_.erase(id);
 }
 
-connection_pool::node_label connection_pool::label_of(node_id node) const {
+peer_connections::node_label peer_connections::label_of(node_id node) const {
   if (node == context_.self.node()) return {context_.name, "local"};
   const auto found = peers_.find(node);
   if (found == peers_.end()) return {to_hex(node.value), ""};
@@ -93,7 +93,7 @@ connection_pool::node_label connection_pool::label_of(node_id node) const {
 
 // --- Opening and closing connections -------------------------------------------------------------------
 
-void connection_pool::dial(node_id node, time_point now) {
+void peer_connections::dial(node_id node, time_point now) {
   const auto found = peers_.find(node);
   if (found == peers_.end()) return listener_.on_connection_down(node, "the node's address is unknown", now);
   auto& remote = found->second;
@@ -107,8 +107,8 @@ void connection_pool::dial(node_id node, time_point now) {
   next_check_ = std::min(next_check_, now + check_interval);
 }
 
-result<void> connection_pool::open_connection(peer& remote, std::unique_ptr<net::connection>& slot,
-                                              time_point now) {
+result<void> peer_connections::open_connection(peer& remote, std::unique_ptr<net::connection>& slot,
+                                               time_point now) {
   remote.dial_deadline = now + connect_timeout;
   auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
   if (!dialed) return dialed.error();
@@ -118,13 +118,13 @@ result<void> connection_pool::open_connection(peer& remote, std::unique_ptr<net:
   return {};
 }
 
-void connection_pool::disconnect(node_id node, const std::string& reason) {
+void peer_connections::disconnect(node_id node, const std::string& reason) {
   const auto found = peers_.find(node);
   if (found != peers_.end() && found->second.connection) found->second.connection->close(reason);
 }
 
-std::optional<connection_pool::established_connection> connection_pool::find(node_id node,
-                                                                             attempt_id attempt) {
+std::optional<peer_connections::established_connection> peer_connections::find(node_id node,
+                                                                               attempt_id attempt) {
   const auto found = peers_.find(node);
   if (found == peers_.end() || !found->second.is_established || !found->second.connection)
     return std::nullopt;
@@ -134,7 +134,7 @@ std::optional<connection_pool::established_connection> connection_pool::find(nod
                                 found->second.max_message_size};
 }
 
-net::connection* connection_pool::connection_for(node_id node, attempt_id attempt) {
+net::connection* peer_connections::connection_for(node_id node, attempt_id attempt) {
   const auto found = peers_.find(node);
   if (found == peers_.end() || !found->second.is_established) return nullptr;
   for (const auto& old : found->second.draining)
@@ -142,12 +142,12 @@ net::connection* connection_pool::connection_for(node_id node, attempt_id attemp
   return found->second.connection.get();
 }
 
-void connection_pool::close_all(const std::string& reason) {
+void peer_connections::close_all(const std::string& reason) {
   for (auto& [id, remote] : peers_)
     if (remote.connection) remote.connection->close(reason);
 }
 
-void connection_pool::on_open(net::connection& connection) {
+void peer_connections::on_open(net::connection& connection) {
   // After a key rotation, the old (retired) cluster key is accepted only so that gossip can deliver the new
   // keys. It must not be used for calls.
   if (connection.authentication() == net::peer_auth::retired_key)
@@ -156,7 +156,7 @@ void connection_pool::on_open(net::connection& connection) {
   (void)connection.send(wire::handshake_frame(context_.make_hello()), when_full::append);
 }
 
-void connection_pool::on_closed(net::connection& connection, const std::string& reason) {
+void peer_connections::on_closed(net::connection& connection, const std::string& reason) {
   auto& remote = peers_.at(node_id{connection.tag});
   const auto now = runtime::now();
   if (remaining_validity(connection) <= 0s) ++expired_connections_;
@@ -182,14 +182,14 @@ void connection_pool::on_closed(net::connection& connection, const std::string& 
   listener_.on_batch_end();
 }
 
-void connection_pool::on_congestion(net::connection& connection, congestion state) {
+void peer_connections::on_congestion(net::connection& connection, congestion state) {
   if (&connection != peers_.at(node_id{connection.tag}).connection.get()) return;
   listener_.on_congestion(node_id{connection.tag}, state, runtime::now());
 }
 
 // --- Frames --------------------------------------------------------------------------------------------
 
-void connection_pool::on_frames(net::connection& connection, std::vector<wire::frame>& frames) {
+void peer_connections::on_frames(net::connection& connection, std::vector<wire::frame>& frames) {
   auto& remote = peers_.at(node_id{connection.tag});
   const auto now = runtime::now();
   if (&connection == remote.connection.get()) remote.health.keepalive.on_receive(now);
@@ -207,7 +207,7 @@ void connection_pool::on_frames(net::connection& connection, std::vector<wire::f
   listener_.on_batch_end();
 }
 
-void connection_pool::on_partial_input(net::connection& connection, std::size_t partial_bytes) {
+void peer_connections::on_partial_input(net::connection& connection, std::size_t partial_bytes) {
   if (const auto limit = max_partial_bytes(context_.connection_limits.frames); partial_bytes > limit) {
     ++malformed_frames_;
     return connection.close("the peer's incomplete messages exceed " + std::to_string(limit) +
@@ -222,7 +222,7 @@ void connection_pool::on_partial_input(net::connection& connection, std::size_t 
   listener_.on_batch_end();
 }
 
-result<void> connection_pool::read_frame(peer& remote, wire::frame&& frame, time_point now) {
+result<void> peer_connections::read_frame(peer& remote, wire::frame&& frame, time_point now) {
   auto opened = wire::open(std::move(frame), context_.connection_limits.frames);
   if (!opened) return opened.error();
   const auto& message = **opened;
@@ -243,7 +243,7 @@ result<void> connection_pool::read_frame(peer& remote, wire::frame&& frame, time
   return {};
 }
 
-result<std::pair<wire::welcome, wire::feature_set>> connection_pool::validate_welcome(
+result<std::pair<wire::welcome, wire::feature_set>> peer_connections::validate_welcome(
     const peer& remote, const net::connection& connection, const wire::message& message) const {
   auto welcome = wire::read_welcome(message);
   const auto negotiated = welcome
@@ -256,7 +256,7 @@ result<std::pair<wire::welcome, wire::feature_set>> connection_pool::validate_we
   return std::pair(std::move(*welcome), *negotiated);
 }
 
-void connection_pool::complete_handshake(peer& remote, const wire::message& message, time_point now) {
+void peer_connections::complete_handshake(peer& remote, const wire::message& message, time_point now) {
   const auto negotiated = validate_welcome(remote, *remote.connection, message);
   if (!negotiated) return remote.connection->close(negotiated.error().message);
   const auto& [welcome, features] = *negotiated;
@@ -273,7 +273,7 @@ void connection_pool::complete_handshake(peer& remote, const wire::message& mess
   listener_.on_connection_up(remote.id, now);
 }
 
-void connection_pool::on_go_away(peer& remote, wire::go_away notice, time_point now) {
+void peer_connections::on_go_away(peer& remote, wire::go_away notice, time_point now) {
   if (remote.view.status == node_status::gone) return;  // a newer membership update arrived first
   context_.log->info("node {} is draining and accepts no new calls: {}", remote.view.name, notice.reason);
   remote.view.status = node_status::draining;
@@ -282,7 +282,7 @@ void connection_pool::on_go_away(peer& remote, wire::go_away notice, time_point 
 
 // --- Replacing a connection ----------------------------------------------------------------------------
 
-void connection_pool::check_replacement(peer& remote, time_point now, close_list& to_close) {
+void peer_connections::check_replacement(peer& remote, time_point now, close_list& to_close) {
   if (remote.replacement) {
     if (now >= remote.dial_deadline)
       to_close.emplace_back(remote.replacement.get(), "timed out while connecting to the node");
@@ -301,7 +301,7 @@ void connection_pool::check_replacement(peer& remote, time_point now, close_list
                         dialed.error().message);
 }
 
-result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame welcome, time_point now) {
+result<void> peer_connections::switch_to_replacement(peer& remote, wire::frame welcome, time_point now) {
   const auto opened = wire::open(std::move(welcome), context_.connection_limits.frames);
   if (!opened) return opened.error();
   const auto negotiated = validate_welcome(remote, *remote.replacement, **opened);
@@ -335,8 +335,8 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
   return {};
 }
 
-void connection_pool::check_draining(peer& remote, duration local_pause, time_point now,
-                                     close_list& to_close) {
+void peer_connections::check_draining(peer& remote, duration local_pause, time_point now,
+                                      close_list& to_close) {
   for (auto& [connection, health, attempts, stranded_at] : remote.draining) {
     while (!attempts.empty() && !listener_.is_in_flight(*attempts.begin(), remote.id))
       attempts.erase(attempts.begin());
@@ -358,8 +358,8 @@ void connection_pool::check_draining(peer& remote, duration local_pause, time_po
   }
 }
 
-void connection_pool::on_secondary_closed(peer& remote, const net::connection& connection,
-                                          const std::string& reason, time_point now) {
+void peer_connections::on_secondary_closed(peer& remote, const net::connection& connection,
+                                           const std::string& reason, time_point now) {
   if (&connection == remote.replacement.get()) {
     context_.log->debug("could not replace the connection to {}: {}", remote.view.name, reason);
     return loop_.dispose(std::move(remote.replacement));
@@ -377,7 +377,7 @@ void connection_pool::on_secondary_closed(peer& remote, const net::connection& c
 
 // --- Periodic checks and keepalive ---------------------------------------------------------------------
 
-void connection_pool::check(time_point now) {
+void peer_connections::check(time_point now) {
   const bool was_paused = now - next_check_ > local_stall_threshold;
   const auto local_pause = was_paused ? now - next_check_ + check_interval : duration::zero();
   next_check_ = never;
@@ -413,8 +413,8 @@ void connection_pool::check(time_point now) {
   if (on_peers_alive_ && !alive_peers.empty()) on_peers_alive_(std::move(alive_peers));
 }
 
-bool connection_pool::liveness::update(const net::connection& connection, duration local_pause,
-                                       time_point now) {
+bool peer_connections::liveness::update(const net::connection& connection, duration local_pause,
+                                        time_point now) {
   // Progress on a large message in either direction shows that the peer is alive. Sent bytes count only while
   // more are queued, because the kernel accepts a short write even if the peer is frozen.
   const auto received = connection.received_bytes();
@@ -428,7 +428,7 @@ bool connection_pool::liveness::update(const net::connection& connection, durati
   return has_received && local_pause == duration::zero();
 }
 
-void connection_pool::check_keepalive(peer& remote, time_point now, close_list& to_close) {
+void peer_connections::check_keepalive(peer& remote, time_point now, close_list& to_close) {
   const auto status = remote.health.keepalive.check(now, random_.between(.6, 1));
   if (status == keepalive_status::send_ping) {
     (void)remote.connection->send(wire::encode(wire::ping{to_micros(now.time_since_epoch())}),
@@ -445,8 +445,8 @@ void connection_pool::check_keepalive(peer& remote, time_point now, close_list& 
 
 // --- Statistics ----------------------------------------------------------------------------------------
 
-void connection_pool::collect_stats(std::vector<runtime::connection_stats>& connection_list,
-                                    runtime::counters& counters) const {
+void peer_connections::collect_stats(std::vector<runtime::connection_stats>& connection_list,
+                                     runtime::counters& counters) const {
   for (const auto& [id, remote] : peers_) {
     if (!remote.connection) continue;
     const auto* state = !remote.is_established                      ? "connecting"

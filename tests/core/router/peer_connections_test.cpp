@@ -1,6 +1,6 @@
-// Tests for `connection_pool`, which manages a node's outbound connections. The pool connects to a scripted
+// Tests for `peer_connections`, which manages a node's outbound connections. The pool connects to a scripted
 // replica over a real socket, and each test controls the time that the pool sees.
-#include "router/connection_pool.hpp"
+#include "router/peer_connections.hpp"
 
 #include <memory>
 #include <set>
@@ -27,7 +27,7 @@ namespace troupe::router {
 using router::node_status;
 
 /// Stands in for the router and records the pool's callbacks.
-struct fake_router : connection_pool::listener {
+struct fake_router : peer_connections::listener {
   void on_node_change(const router::node_view& view, time_point) override { views.push_back(view); }
   void on_connection_up(node_id node, time_point) override { connected.push_back(node); }
   void on_connection_down(node_id, const std::string& reason, time_point) override {
@@ -160,7 +160,7 @@ class pool_fixture {
   wire::welcome welcome{.from = {replica, {1}}, .name = "pay-2"};
   time_point now = runtime::now();
   fake_router events;
-  connection_pool pool{context, event_loop.loop(), events};
+  peer_connections pool{context, event_loop.loop(), events};
 };
 
 TEST_CASE("a successful handshake opens the connection with the features that both sides support") {

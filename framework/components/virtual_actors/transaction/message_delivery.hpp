@@ -31,10 +31,10 @@ void remove_message(actor_storage& stored, const located_message& found);
 void report_dead_letter(actor_storage& stored, const std::string& subject, const retry_state& retry);
 
 /// Except for the first group, the functions belong to a turn, and throw as those of `actor_storage` do.
-class inbox {
+class message_delivery {
  public:
   /// `stored` must outlive this object. `on_ready` is called if `has_work` may have changed outside a turn.
-  inbox(actor_storage& stored, std::function<void()> on_ready)
+  message_delivery(actor_storage& stored, std::function<void()> on_ready)
       : stored_(stored), on_ready_(std::move(on_ready)) {}
 
   /// Records that the store may have new messages.

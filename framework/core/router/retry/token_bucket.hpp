@@ -38,9 +38,9 @@ class budget_handle {
 using budget_factory = std::function<std::unique_ptr<budget_handle>(const std::string& service,
                                                                     const budget_params&, time_point now)>;
 
-class budget final : public budget_handle {
+class token_bucket final : public budget_handle {
  public:
-  budget(const budget_params& params, time_point now);
+  token_bucket(const budget_params& params, time_point now);
 
   void earn(time_point now) override { earn_for(1, now); }
   void earn_for(std::uint32_t calls, time_point now);
