@@ -364,24 +364,24 @@ bool cluster::poll(const std::function<bool()>& condition, duration timeout) {
 }
 
 void cluster::run(std::size_t users, const std::function<task<>(std::size_t)>& user) {
-  const auto turns = runtime::run_queue::make(node_access(client_node()).engine().loop());
+  const auto queue = runtime::run_queue::make(node_access(client_node()).engine().loop());
   std::vector<task<>> tasks;
   KJ_DEFER({
-    const runtime::run_queue::scope turn_scope(turns);
-    turns->items().close();
+    const runtime::run_queue::scope queue_scope(queue);
+    queue->items().close();
     tasks.clear();
   });
   for (std::size_t i = 0; i < users; ++i) {
     tasks.push_back(user(i));
-    turns->post([&tasks, i] { tasks[i].start(); });
+    queue->post([&tasks, i] { tasks[i].start(); });
   }
   std::exception_ptr exception;
   if (users > 0)
-    run_turns(*turns, [&] {
-      const runtime::run_queue::scope turn_scope(turns);
+    drive_queue(*queue, [&] {
+      const runtime::run_queue::scope queue_scope(queue);
       std::vector<runtime::run_queue::item> pending;
-      turns->items().take(pending);
-      for (auto& turn : pending) runtime::run_queue::run_continuation(turn);
+      queue->items().take(pending);
+      for (auto& continuation : pending) runtime::run_queue::run_continuation(continuation);
       for (const auto& user_task : tasks)
         if (!exception) exception = user_task.failure();
       return exception || std::ranges::all_of(tasks, &task<>::done);
@@ -389,9 +389,9 @@ void cluster::run(std::size_t users, const std::function<task<>(std::size_t)>& u
   if (exception) std::rethrow_exception(exception);
 }
 
-void cluster::run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending) {
+void cluster::drive_queue(runtime::run_queue& queue, const std::function<bool()>& run_pending) {
   const auto wakeups = std::make_shared<std::atomic<int>>();
-  turns.items().open([wakeups] {
+  queue.items().open([wakeups] {
     ++*wakeups;
     wakeups->notify_one();
   });

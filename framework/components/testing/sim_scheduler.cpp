@@ -13,57 +13,57 @@ namespace troupe::testing {
 namespace {
 
 /// Removes the oldest job of a random event loop of `target`. REQUIRES: the process has a job.
-process::turn take_next_turn(process& target) {
-  auto& turns = target.turns;
-  auto next = turns.begin();
-  if (std::ranges::any_of(turns, [&](const process::turn& other) { return other.loop != next->loop; })) {
-    auto* const loop = turns[target.random.below(static_cast<std::uint32_t>(turns.size()))].loop;
-    next = std::ranges::find(turns, loop, &process::turn::loop);
+process::job take_next_job(process& target) {
+  auto& jobs = target.jobs;
+  auto next = jobs.begin();
+  if (std::ranges::any_of(jobs, [&](const process::job& other) { return other.loop != next->loop; })) {
+    auto* const loop = jobs[target.random.below(static_cast<std::uint32_t>(jobs.size()))].loop;
+    next = std::ranges::find(jobs, loop, &process::job::loop);
   }
   auto taken = std::move(*next);
-  turns.erase(next);
+  jobs.erase(next);
   return taken;
 }
 
 }  // namespace
 
-void sim_scheduler::post(process& target, process::turn turn) {
-  target.turns.push_back(std::move(turn));
-  schedule_turn(target);
+void sim_scheduler::post(process& target, process::job job) {
+  target.jobs.push_back(std::move(job));
+  schedule_job(target);
 }
 
 void sim_scheduler::thaw(process& target) {
   target.is_frozen = false;
-  schedule_turn(target);
+  schedule_job(target);
 }
 
-void sim_scheduler::schedule_turn(process& target) {
-  constexpr std::uint32_t max_turn_nanos = 10'000;
-  if (target.turns.empty() || std::exchange(target.is_turn_scheduled, true)) return;
+void sim_scheduler::schedule_job(process& target) {
+  constexpr std::uint32_t max_job_nanos = 10'000;
+  if (target.jobs.empty() || std::exchange(target.is_job_scheduled, true)) return;
   const auto idle_at = std::max(now_, target.busy_until);
-  schedule_at(idle_at + target.turn_delay + duration(target.random.below(max_turn_nanos)),
-              [this, &target] { run_turn(target); });
+  schedule_at(idle_at + target.job_delay + duration(target.random.below(max_job_nanos)),
+              [this, &target] { run_job(target); });
 }
 
-void sim_scheduler::run_turn(process& target) {
-  target.is_turn_scheduled = false;
+void sim_scheduler::run_job(process& target) {
+  target.is_job_scheduled = false;
   if (target.is_frozen) return;
   current = &target;
-  is_in_turn_ = true;
-  KJ_DEFER(is_in_turn_ = false);
+  is_in_job_ = true;
+  KJ_DEFER(is_in_job_ = false);
   {
-    auto turn = take_next_turn(target);
-    const net::event_loop::scope on_loop(turn.loop);
-    std::exchange(turn.job, nullptr)();
+    auto job = take_next_job(target);
+    const net::event_loop::scope on_loop(job.loop);
+    std::exchange(job.work, nullptr)();
   }
   target.busy_until = now_;
-  now_ -= std::exchange(turn_cpu_time_, 0s);
-  schedule_turn(target);
-  if (after_turn) after_turn();
+  now_ -= std::exchange(job_cpu_time_, 0s);
+  schedule_job(target);
+  if (after_job) after_job();
 }
 
 void sim_scheduler::run_until(const std::function<bool()>& is_done, duration limit) {
-  if (is_in_turn_)
+  if (is_in_job_)
     throw std::runtime_error(
         "handlers, callbacks and invariants must not block in a simulation; use co_await instead");
   const runtime::run_queue::scope outside_actor(nullptr);

@@ -1,7 +1,7 @@
 // The discrete-event scheduler of a simulation. It owns the virtual clock and runs all simulated processes on
-// one thread. A process runs in turns, each of which is one job of one of its event loops.
+// one thread. A process runs the jobs of its event loops one at a time.
 //
-// Events run in time order, and simultaneous events in the order in which they were scheduled. Each turn and
+// Events run in time order, and simultaneous events in the order in which they were scheduled. Each job and
 // each packet (see network.hpp) gets a random delay, and a random one of the process's loops runs next, so
 // different random seeds produce different interleavings.
 #pragma once
@@ -23,23 +23,23 @@ namespace troupe::testing {
 
 /// One simulated process instance of a node. A restart creates a new one.
 struct process {
-  struct turn {
+  struct job {
     net::event_loop* loop;
-    std::function<void()> job;
+    std::function<void()> work;
   };
 
   std::string name;
   /// Each process has its own random number generator, so that removing a fault from a failing run changes
   /// the behavior of other processes as little as possible.
   random_source random;
-  duration turn_delay{0};  // extra delay before each job, to simulate a slow node
+  duration job_delay{0};   // extra delay before each job, to simulate a slow node
   duration clock_skew{0};  // offset of the wall clock
   bool is_frozen = false;
   bool is_killed = false;  // if true, queued jobs still run to clean up, but timers and sockets are dead
 
-  std::deque<turn> turns;
-  bool is_turn_scheduled = false;
-  time_point busy_until{};  // the end of the latest turn
+  std::deque<job> jobs;
+  bool is_job_scheduled = false;
+  time_point busy_until{};  // the end of the latest job
 };
 
 class sim_scheduler {
@@ -58,19 +58,19 @@ class sim_scheduler {
     events_.emplace(time, std::move(action));
   }
   /// Queues a job on an event loop of the process `target`.
-  void post(process& target, process::turn turn);
+  void post(process& target, process::job job);
   void thaw(process& target);
-  /// Makes the current turn take `amount` longer, like a computation on the process's only core. Other
-  /// processes are not delayed: the clock runs ahead until the turn ends, and is then set back. REQUIRES:
-  /// called from a turn.
+  /// Makes the current job take `amount` longer, like a computation on the process's only core. Other
+  /// processes are not delayed: the clock runs ahead until the job ends, and is then set back. REQUIRES:
+  /// called from a job.
   void consume_cpu(duration amount) {
     now_ += amount;
-    turn_cpu_time_ += amount;
+    job_cpu_time_ += amount;
   }
   /// The simulated process that is running or being started. Null while the test's own code runs.
   process* current = nullptr;
   /// Called after each job that a simulated process runs.
-  std::function<void()> after_turn;
+  std::function<void()> after_job;
 
   /// Runs events until `is_done` returns true. Throws `std::runtime_error` if that takes longer than `limit`
   /// in virtual time, or if called from inside a simulated process.
@@ -81,13 +81,13 @@ class sim_scheduler {
   void add_trace(const process& source, std::string_view message) const;
 
  private:
-  void schedule_turn(process& target);
-  void run_turn(process& target);
+  void schedule_job(process& target);
+  void run_job(process& target);
 
   time_point now_ = start_time;
   std::uint64_t steps_ = 0;
-  bool is_in_turn_ = false;
-  duration turn_cpu_time_{0};
+  bool is_in_job_ = false;
+  duration job_cpu_time_{0};
   std::multimap<time_point, std::function<void()>> events_;
 };
 

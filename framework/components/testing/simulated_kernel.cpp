@@ -24,8 +24,8 @@ class simulated_kernel::virtual_time_loop final : public net::loop_backend {
   void update(net::watched_fd& handler, net::interest) override { kernel_.watch(handler); }
   void stop() override {
     if (*is_stopped_) return;
-    const auto is_own = [this](const process::turn& queued) { return queued.loop == &loop_; };
-    kernel_.before_blocking([&] { return std::ranges::none_of(process_.turns, is_own); });
+    const auto is_own = [this](const process::job& queued) { return queued.loop == &loop_; };
+    kernel_.before_blocking([&] { return std::ranges::none_of(process_.jobs, is_own); });
     *is_stopped_ = true;
   }
 
@@ -42,9 +42,9 @@ simulated_kernel::simulated_kernel(std::uint64_t seed)
 
 simulated_kernel::~simulated_kernel() { install(real_os_); }
 
-void simulated_kernel::drain_turns() {
+void simulated_kernel::drain_jobs() {
   before_blocking([this] {
-    return std::ranges::all_of(processes_, [](const process& simulated) { return simulated.turns.empty(); });
+    return std::ranges::all_of(processes_, [](const process& simulated) { return simulated.jobs.empty(); });
   });
 }
 

@@ -25,7 +25,7 @@ class simulated_kernel final : public network {
   /// Creates a process, which lives as long as this kernel.
   process& add_process(const std::string& name);
   /// Runs the simulation until no process has queued jobs. Call it after all nodes have stopped.
-  void drain_turns();
+  void drain_jobs();
   /// Returns true if a thread outside the simulation has posted work to a node. The work still runs, but at
   /// an unpredictable time, so the run is not reproducible.
   bool used_real_thread() const { return used_real_thread_; }

@@ -120,14 +120,14 @@ simulation::simulation(simulated_kernel& kernel, const run_plan& plan)
   store_link = std::bind_front(&store_connection::run, store_connection_);
   subnet = "127.0.0.";
   if (plan.is_traced) kernel_.scheduler().trace = &record_.trace;
-  kernel_.scheduler().after_turn = [this] { check_invariants(); };
+  kernel_.scheduler().after_job = [this] { check_invariants(); };
 }
 
 simulation::~simulation() {
   has_returned_ = true;
   for (const auto& [process_name, instance] : processes_) instance->is_killed = true;
   kill_all();
-  kernel_.drain_turns();
+  kernel_.drain_jobs();
   while (!fixtures_.empty()) fixtures_.pop_back();
 }
 
@@ -149,7 +149,7 @@ std::unique_ptr<node> simulation::make_node(const node_options& node_config) {
 void simulation::halt(std::size_t index, halt_mode mode) {
   auto& instance = process_of(index);
   instance.is_killed = mode == halt_mode::killed;
-  if (instance.is_killed) instance.turn_delay = 0s;
+  if (instance.is_killed) instance.job_delay = 0s;
   if (mode == halt_mode::paused)
     instance.is_frozen = true;
   else
@@ -157,7 +157,7 @@ void simulation::halt(std::size_t index, halt_mode mode) {
 }
 
 void simulation::slow_down(std::size_t index, duration amount) {
-  process_of(index).turn_delay = std::max<duration>(amount, 0s);
+  process_of(index).job_delay = std::max<duration>(amount, 0s);
   log_event(index, "delay for each event loop job set to " + format_duration(amount));
 }
 
@@ -187,11 +187,11 @@ void simulation::set_store_fault(std::optional<std::size_t> target, std::size_t 
 }
 
 // Runs the test's coroutines as scheduler events, so that they keep running while a node is being drained.
-void simulation::run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending) {
+void simulation::drive_queue(runtime::run_queue& queue, const std::function<bool()>& run_pending) {
   const auto is_done = std::make_shared<bool>();
   KJ_DEFER(*is_done = true);
   std::uint64_t batches_run = 0;
-  turns.items().open([this, is_done, &run_pending, &batches_run] {
+  queue.items().open([this, is_done, &run_pending, &batches_run] {
     kernel_.post([is_done, &run_pending, &batches_run] {
       if (*is_done) return;
       ++batches_run;

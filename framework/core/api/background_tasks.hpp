@@ -49,7 +49,7 @@ class background_tasks {
   /// Cancels the contexts of all tasks, which interrupts their waits. An `operation_cancelled` that then ends
   /// a task is not a failure.
   void cancel_all();
-  /// Destroys the finished tasks and reports their exceptions. Call it at the end of each turn.
+  /// Destroys the finished tasks and reports their exceptions. Call it after each item of the run queue.
   void reap() {
     if (!finished_.empty()) reap_finished();
   }

@@ -24,7 +24,7 @@ class cancellation_scope final : public server::cancellation_listener, public de
   /// Drops all registered operations without cancelling them. Called when the handler has finished.
   void clear();
 
-  /// Interrupts the registered waits, each in a later turn of the actor.
+  /// Interrupts the registered waits, each as a later item of the actor's run queue.
   void interrupt_waits();
   void on_cancelled(const server::incoming_request& request) override;
 

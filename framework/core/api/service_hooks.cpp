@@ -23,7 +23,7 @@ void service_hooks::start(server::request_handler::start_options options) {
 }
 
 task<> service_hooks::run_start_hook(context& ctx) {
-  // Let the actor finish its construction first. From then on, it counts the hook's work as a normal turn.
+  // Let the actor finish its construction first. From then on, it counts the hook's work like a handler's.
   if (options_.has_start_hook) co_await sleep(0s);
   try {
     co_await run_within(options_.timeout, service_.on_start(ctx), "the hook", "hosting.start_timeout");

@@ -56,8 +56,8 @@ struct item_pump {
 
 /// Delivers the queued items. Returns true if the stream has ended, and throws if it has failed.
 bool deliver_items(item_pump& pump) {
-  constexpr int max_items_per_turn = 100;  // so that other work can run in between
-  for (int i = 0; i < max_items_per_turn; ++i) {
+  constexpr int max_items_per_run = 100;  // so that other work can run in between
+  for (int i = 0; i < max_items_per_run; ++i) {
     item_poll next(pump.stream.get());
     if (!next.await_ready()) break;
     auto item = next.take_item();

@@ -38,7 +38,7 @@ void timer_table::request_wake_up(time_point current) {
 void timer_table::on_wake_up(time_point requested_for) {
   requested_wake_ups_.erase(requested_for);
   const auto current = now();
-  // Queue the callbacks instead of running them here, so that each one is a turn of its own.
+  // Queue the callbacks instead of running them here, so that each one is an item of its own.
   while (!timers_.empty() && timers_.begin()->first.first <= current)
     run_queue::current()->post(std::move(timers_.extract(timers_.begin()).mapped()));
   request_wake_up(current);

@@ -2,7 +2,7 @@
 // timers. Each service instance and each task runner has one, and so does the gateway on each event loop.
 //
 // The queue's owner, which this file calls its actor, runs one item at a time, until the item finishes or
-// suspends in a `co_await`. Such an uninterrupted run is called a turn.
+// suspends in a `co_await`.
 #pragma once
 
 #include <atomic>

@@ -13,8 +13,8 @@ void execution::start(queue_consumer consumer, time_point now) {
   set_running(true);
 }
 
-void execution::complete(time_point turn_start, time_point now) {
-  executing_ += now - turn_start;
+void execution::complete(time_point run_start, time_point now) {
+  executing_ += now - run_start;
   completed_at_ = now;
   set_running(false);
 }

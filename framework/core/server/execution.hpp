@@ -62,8 +62,8 @@ class execution {
   friend class incoming_request;  // Starts and ends the execution, in step with the response.
 
   void start(queue_consumer consumer, time_point now);
-  /// `turn_start` is when the handler was last started or resumed.
-  void complete(time_point turn_start, time_point now);
+  /// `run_start` is when the handler was last started or resumed.
+  void complete(time_point run_start, time_point now);
   void complete_with_stream(time_point now) { complete(executing_ == 0s ? started_at_ : now, now); }
   /// Keeps `service_shared_state::running` up to date.
   void set_running(bool is_running);

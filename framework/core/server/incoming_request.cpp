@@ -128,11 +128,11 @@ void incoming_request::post_stream_part(stream_part part) const {
   if (outbox_) outbox_->put_stream_part(std::move(part));
 }
 
-void incoming_request::complete(time_point turn_start, time_point now) {
+void incoming_request::complete(time_point run_start, time_point now) {
   if (head.converter) response.convert_results(*head.converter);
   response.complete();
   if (response.has_stream()) return;
-  execution.complete(turn_start, now);
+  execution.complete(run_start, now);
   notify_queue(now);
 }
 

@@ -137,8 +137,8 @@ class incoming_request final : public runtime::queued_request, public detail::po
   void begin_stream(time_point now);
   /// Passes a stream event, such as a batch of items, from the handler to the server actor on the event loop.
   void post_stream_part(stream_part part) const;
-  /// Records that the handler has finished. `turn_start` is when it was last started or resumed.
-  void complete(time_point turn_start, time_point now);
+  /// Records that the handler has finished. `run_start` is when it was last started or resumed.
+  void complete(time_point run_start, time_point now);
   /// Hands the request back to the server actor, which sends the response. Called when the pointer that owns
   /// the request is destroyed. A request that has neither succeeded nor failed is failed first. A request
   /// that was never admitted is simply deleted.

@@ -38,9 +38,9 @@ class request_handler {
   virtual time_point start(request_ptr request) = 0;
 
   /// Completes the requests whose handlers have finished, and frees those handlers. Called each time a
-  /// suspended handler has been resumed; `turn_start` and `now` are when that handler resumed and stopped
+  /// suspended handler has been resumed; `run_start` and `now` are when that handler resumed and stopped
   /// running.
-  virtual void reap(time_point turn_start, time_point now) = 0;
+  virtual void reap(time_point run_start, time_point now) = 0;
 
   /// Called from the `catch` block when a continuation or other posted work throws. If this function returns,
   /// the actor and its requests continue. If it throws, the actor terminates and is restarted.

@@ -88,8 +88,8 @@ class permit_pool {
 
   /// Takes a permit if one is available, or returns true without taking one if the pool is unlimited.
   bool try_acquire();
-  /// Hands a permit to the first waiter, or makes it available. A waiter resumes in a later turn, so that the
-  /// releasing coroutine continues first.
+  /// Hands a permit to the first waiter, or makes it available. A waiter resumes from the run queue, so that
+  /// the releasing coroutine continues first.
   void release();
   /// While a pool is unlimited, nothing waits for it. Making it unlimited wakes all waiters.
   void set_unlimited(bool unlimited);

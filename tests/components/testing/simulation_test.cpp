@@ -76,7 +76,7 @@ TEST_CASE("the simulator detects sources of nondeterminism") {
   CHECK(threaded.run.failure.value_or("").starts_with("a real thread woke a node"));
 }
 
-TEST_CASE("an invariant fails at the turn that violates it even if a later turn restores it") {
+TEST_CASE("an invariant fails at the job that violates it even if a later job restores it") {
   const auto found = testing::simulate(1, [](testing::simulation& sim) {
     auto& is_open = sim.make_fixture<bool>();
     const auto risk = sim.host<scripted_risk>(1, [&](context& ctx, std::uint64_t) -> task<> {

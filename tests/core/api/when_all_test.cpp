@@ -78,7 +78,7 @@ struct fake_actor {
     const runtime::run_queue::scope queue_scope(queue);
     handler.start([](void*) {}, nullptr);
   }
-  void run_turns() {
+  void run_queued() {
     const runtime::run_queue::scope queue_scope(queue);
     std::vector<runtime::run_queue::item> items;
     queue->items().take(items);
@@ -128,10 +128,10 @@ TEST_CASE("when_all starts all calls before it waits and returns the responses i
   REQUIRE(actor.channel->held.size() == 3);
   actor.channel->respond(2, "c");
   actor.channel->respond(0, "a");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results.empty());
   actor.channel->respond(1, "b");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"a", "b", "c", "end"});
   CHECK(handler.done());
   CHECK(actor.are_all_calls_destroyed());
@@ -143,10 +143,10 @@ TEST_CASE("when_all keeps waiting for the other calls after one fails") {
   auto handler = await_all(actor.make_calls(2), results);
   actor.start(handler);
   actor.channel->fail(0, "nobody there");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results.empty());
   actor.channel->respond(1, "b");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"failed: nobody there", "b", "end"});
   CHECK(actor.are_all_calls_destroyed());
 }
@@ -165,7 +165,7 @@ TEST_CASE("when_all handles calls that complete while they are being submitted")
   text_list results;
   auto handler = await_all(actor.make_calls(2), results);
   actor.start(handler);
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"at once", "at once", "end"});
 }
 
@@ -175,10 +175,10 @@ TEST_CASE("when_all with separate arguments returns a tuple") {
   auto handler = await_both(actor.make_call(), actor.make_call(), results);
   actor.start(handler);
   actor.channel->respond(1, "second");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results.empty());
   actor.channel->respond(0, "first");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"first", "second", "end"});
   CHECK(actor.are_all_calls_destroyed());
 }
@@ -193,11 +193,11 @@ TEST_CASE("destroying a handler that waits in when_all leaks no calls") {
     actor.start(tuple_handler);
     actor.channel->respond(0, "early");
     actor.channel->respond(2, "early");
-    actor.run_turns();
+    actor.run_queued();
   }
   actor.channel->respond(1, "late");
   actor.channel->respond(3, "late");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results.empty());
   CHECK(actor.are_all_calls_destroyed());
 }
@@ -208,13 +208,13 @@ TEST_CASE("when_quorum cancels the remaining calls once the quorum is reached") 
   auto handler = await_quorum(2, actor.make_calls(3), results);
   actor.start(handler);
   actor.channel->respond(2, "c");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results.empty());
   actor.channel->respond(0, "a");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"a", "-", "c", "end"});
   CHECK(actor.channel->cancelled == 1);
-  actor.run_turns();
+  actor.run_queued();
   CHECK(actor.are_all_calls_destroyed());
 }
 
@@ -224,13 +224,13 @@ TEST_CASE("when_quorum cancels the remaining calls once the quorum is unreachabl
   auto handler = await_quorum(2, actor.make_calls(3), results);
   actor.start(handler);
   actor.channel->fail(0, "away");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results.empty());
   actor.channel->fail(1, "gone");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"failed: away", "failed: gone", "-", "end"});
   CHECK(actor.channel->cancelled == 1);
-  actor.run_turns();
+  actor.run_queued();
   CHECK(actor.are_all_calls_destroyed());
 }
 
@@ -243,11 +243,11 @@ TEST_CASE("when_quorum handles immediate responses and a quorum of zero or more 
   CHECK(results == text_list{"-", "-", "end"});
   auto second = await_quorum(1, actor.make_calls(2), results = {});
   actor.start(second);
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"at once", "-", "end"});
   auto all = await_quorum(9, actor.make_calls(2), results = {});
   actor.start(all);
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"-", "-", "end"});
 }
 
@@ -264,7 +264,7 @@ TEST_CASE("a handler cannot ignore the failure of a call, also inside a combinat
     actor.start(handler);
     actor.channel->fail(0, "declined");
     if (actor.channel->held.size() > 1) actor.channel->respond(1, "fine");
-    actor.run_turns();
+    actor.run_queued();
     REQUIRE(handler.failure());
     CHECK_THROWS_AS(std::rethrow_exception(handler.failure()), call_failed);
   }
@@ -282,7 +282,7 @@ TEST_CASE("when_quorum yields the values that make up the quorum, and fails if i
   actor.channel->fail(1, "away");
   actor.channel->respond(2, "c");
   actor.channel->respond(0, "a");
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results == text_list{"a", "c"});
   actor.start(impossible);
   CHECK(impossible.failure());
@@ -296,7 +296,7 @@ TEST_CASE("destroying a handler that waits in when_quorum cancels all of its cal
     actor.start(handler);
   }
   CHECK(actor.channel->cancelled == 3);
-  actor.run_turns();
+  actor.run_queued();
   CHECK(results.empty());
   CHECK(actor.are_all_calls_destroyed());
 }

@@ -123,7 +123,7 @@ TEST_CASE("a call submitted after shutdown fails immediately as UNAVAILABLE") {
     fixture.client_channel.submit(call);
     call->wait();
   }
-  SUBCASE("the completion callback runs on the caller's run queue in a separate turn") {
+  SUBCASE("the completion callback runs on the caller's run queue as a separate item") {
     call->completion_queue = std::make_shared<runtime::run_queue>();
     int completions = 0;
     call->on_done = [&completions](const call_ptr&) { ++completions; };

@@ -1,4 +1,4 @@
-// Tests that short turns run on the event loop's thread, and that one that blocks does not stop the loop.
+// Tests that short runs run on the event loop's thread, and that one that blocks does not stop the loop.
 #include "runtime/adaptive_executor.hpp"
 
 #include <atomic>
@@ -47,7 +47,7 @@ class lending_fixture : public net::loop_fixture {
   void lend(const std::function<void()>& job) {
     REQUIRE(test::eventually([&] { return is_lent(job); }));
   }
-  void record_short_turns() {
+  void record_short_runs() {
     for (int i = 0; i < 16; ++i) executor.record_run(5us);
   }
 
@@ -61,9 +61,9 @@ class lending_fixture : public net::loop_fixture {
 
 }  // namespace
 
-TEST_CASE_FIXTURE(lending_fixture, "only a service whose recent turns were short borrows the loop's thread") {
+TEST_CASE_FIXTURE(lending_fixture, "only a service whose recent runs were short borrows the loop's thread") {
   CHECK_FALSE(is_lent());
-  record_short_turns();
+  record_short_runs();
   std::promise<bool> was_on_loop;
   lend([&] { was_on_loop.set_value(net::event_loop::current() != nullptr); });
   CHECK_FALSE(was_on_loop.get_future().get());
@@ -71,7 +71,7 @@ TEST_CASE_FIXTURE(lending_fixture, "only a service whose recent turns were short
   CHECK_FALSE(is_lent());
 }
 
-TEST_CASE_FIXTURE(lending_fixture, "cold turns and one preempted turn do not send a service to the pool") {
+TEST_CASE_FIXTURE(lending_fixture, "cold runs and one preempted run do not send a service to the pool") {
   for (int i = 0; i < 100; ++i) executor.record_run(200us);
   executor.record_run(50ms);
   lend([] {});
@@ -80,7 +80,7 @@ TEST_CASE_FIXTURE(lending_fixture, "cold turns and one preempted turn do not sen
 }
 
 TEST_CASE_FIXTURE(lending_fixture, "a result from another thread resumes the service without a pool thread") {
-  record_short_turns();
+  record_short_runs();
   std::atomic<int> runs = 0;
   executor.run_in_place = [&] { ++runs; };
   // The pool gets the runs until the second thread is ready.
@@ -92,7 +92,7 @@ TEST_CASE_FIXTURE(lending_fixture, "a result from another thread resumes the ser
 }
 
 TEST_CASE_FIXTURE(lending_fixture,
-                  "a service that blocks in one of 100 turns moves to the pool, and recovers") {
+                  "a service that blocks in one of 100 runs moves to the pool, and recovers") {
   for (int miss = 0; miss < 30; ++miss) {
     for (int i = 0; i < 99; ++i) executor.record_run(5us);
     if (miss >= 2) CHECK_FALSE(is_lent());
@@ -103,11 +103,11 @@ TEST_CASE_FIXTURE(lending_fixture,
 }
 
 TEST_CASE_FIXTURE(lending_fixture, "a service that blocks now and then does not keep borrowing the thread") {
-  record_short_turns();
+  record_short_runs();
   lend([] {});
   for (int miss = 0; miss < 100; ++miss) {
     executor.record_run(3ms);
-    record_short_turns();
+    record_short_runs();
     CHECK_FALSE(is_lent());
   }
   for (int i = 0; i < 80; ++i) executor.record_run(5us);
@@ -116,7 +116,7 @@ TEST_CASE_FIXTURE(lending_fixture, "a service that blocks now and then does not 
 
 TEST_CASE_FIXTURE(lending_fixture,
                   "the loop continues while a job blocks its thread, and lends it again later") {
-  record_short_turns();
+  record_short_runs();
   for (int round = 0; round < 5; ++round) {
     std::promise<std::thread::id> started;
     std::promise<void> release;
@@ -133,7 +133,7 @@ TEST_CASE_FIXTURE(lending_fixture,
 
 TEST_CASE_FIXTURE(lending_fixture,
                   "the loop has one owner at a time when jobs end just as it is taken over") {
-  record_short_turns();
+  record_short_runs();
   int events = 0;  // not atomic, so that ThreadSanitizer checks the change of ownership
   for (int micros = 2500; micros < 5500; micros += 15) {
     lend([micros] { std::this_thread::sleep_for(std::chrono::microseconds(micros)); });

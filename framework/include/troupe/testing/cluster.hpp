@@ -219,9 +219,9 @@ class cluster {
   virtual std::unique_ptr<node> make_node(const node_options& node_config);
   enum class halt_mode : std::uint8_t { running, paused, killed };
   virtual void halt(std::size_t index, halt_mode mode);
-  /// The event loop that drives the coroutines of `run`. `turns` is the queue of coroutines that are ready to
+  /// The event loop that drives the coroutines of `run`. `queue` has the coroutines that are ready to
   /// resume. Calls `run_pending` whenever that queue has work, until `run_pending` returns true.
-  virtual void run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending);
+  virtual void drive_queue(runtime::run_queue& queue, const std::function<bool()>& run_pending);
 
   std::string subnet;  // the prefix of node addresses, such as "127.1.2."
   /// Carries the operations on the store, and injects faults into them. Empty outside a simulation.

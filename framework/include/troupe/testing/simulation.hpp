@@ -158,7 +158,7 @@ class simulation final : public cluster {
 
   std::unique_ptr<node> make_node(const node_options& node_config) override;
   void halt(std::size_t index, halt_mode mode) override;
-  void run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending) override;
+  void drive_queue(runtime::run_queue& queue, const std::function<bool()>& run_pending) override;
 
   process& process_of(std::size_t index) { return *processes_.at(name(index)); }
   void check_invariants();
