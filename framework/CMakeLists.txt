@@ -20,7 +20,7 @@ troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net tr
 troupe_optimize_lightly(troupe_base_os troupe_net_security troupe_membership troupe_membership_codec
   troupe_membership_encryption troupe_membership_swim troupe_node troupe_node_admin troupe_cluster_view troupe_cluster_view_core
   troupe_node_config troupe_node_logging troupe_virtual_actors_hosting troupe_virtual_actors_storage troupe_monitoring
-  troupe_dashboard_core troupe_traffic_policy troupe_wire_schemas troupe_node_versions)
+  troupe_dashboard_core troupe_traffic_policy troupe_wire_schemas troupe_node_versions troupe_gateway_config)
 
 # Most of a module's compile time is spent on headers. The modules that see a whole node also share the node's headers.
 if(CMAKE_UNITY_BUILD)
@@ -108,7 +108,10 @@ troupe_add_component(virtual_actors
     virtual_actors_instance virtual_actors_records virtual_actors_sharding virtual_actors_storage)
 troupe_add_component(http MODULES http_port http http_codec)
 troupe_add_component(monitoring MODULES monitoring)
-troupe_add_component(gateway MODULES gateway gateway_protobuf)
+troupe_add_component(gateway MODULES gateway gateway_config gateway_protobuf)
+# Adds only the gateway's options to a program, for the tools that read cluster files or print the options reference.
+add_library(troupe_gateway_options INTERFACE)
+target_link_libraries(troupe_gateway_options INTERFACE $<TARGET_OBJECTS:troupe_gateway_config> troupe_gateway_config)
 troupe_add_component(dashboard MODULES dashboard dashboard_core cluster_view cluster_view_core)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres)

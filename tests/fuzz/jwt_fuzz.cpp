@@ -6,6 +6,7 @@
 
 #include "components/gateway/jwt/test_issuer.hpp"
 #include "expect.hpp"
+#include "gateway/config/options.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
 
 using namespace troupe;

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "gateway/config/options.hpp"
 #include "http/port/loop_control.hpp"
 #include "node/admin/http_extensions.hpp"
 #include "node/admin/managed_node.hpp"

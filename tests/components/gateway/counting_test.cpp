@@ -7,6 +7,7 @@
 
 #include "components/gateway/grpc/http2_client.hpp"
 #include "core/api/lab.hpp"
+#include "gateway/config/options.hpp"
 #include "node/admin/http_extensions.hpp"
 #include "node/node_access.hpp"
 #include "support/contains.hpp"

@@ -9,7 +9,7 @@
 #include <doctest/doctest.h>
 
 #include "core/api/lab.hpp"
-#include "node/config/gateway_options.hpp"
+#include "gateway/config/options.hpp"
 #include "support/raw_http.hpp"
 #include "support/skip.hpp"
 
@@ -292,7 +292,7 @@ TEST_CASE_FIXTURE(gateway_fixture,
 TEST_CASE("a gateway on the network needs an explicit option to do without encryption or credentials") {
   const auto problem_of = [](troupe::gateway_options config) {
     config.listen = "0.0.0.0:8080";
-    const auto valid = troupe::gateway::options{config}.validate();
+    const auto valid = troupe::gateway::validate_options({config});
     return valid ? std::string() : valid.error().message;
   };
   CHECK(problem_of({.tokens = "file"}).find("gateway.allow_plaintext") != std::string::npos);

@@ -6,6 +6,7 @@
 #include <spdlog/sinks/ringbuffer_sink.h>
 
 #include "core/api/lab.hpp"
+#include "gateway/config/options.hpp"
 #include "http/codec/gzip.hpp"
 #include "support/contains.hpp"
 #include "support/raw_http.hpp"
@@ -106,12 +107,12 @@ TEST_CASE("invalid proxy options are rejected") {
   options config;
   for (const char* prefix : {"rpc", "/", "/rpc/", "/a//b", "/..", "/a b", "/api"}) {
     config.path_prefix = prefix;
-    CHECK_FALSE_MESSAGE(config.validate(), prefix);
+    CHECK_FALSE_MESSAGE(troupe::gateway::validate_options(config), prefix);
   }
   config.path_prefix = "/a/v1.2";
-  CHECK(config.validate());
+  CHECK(troupe::gateway::validate_options(config));
   config.trusted_proxies = {"proxy.example"};
-  CHECK_FALSE(config.validate());
+  CHECK_FALSE(troupe::gateway::validate_options(config));
 }
 
 }  // namespace troupe::gateway::proxy_test

@@ -12,9 +12,9 @@
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/troupe.hpp>
 
+#include "gateway/config/options.hpp"
 #include "gateway/error_filter.hpp"
 #include "gateway/exposed_service.hpp"
-#include "node/config/gateway_options.hpp"
 #include "public_api.troupe.hpp"
 #include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
@@ -140,7 +140,7 @@ TEST_CASE("an interface can hide the methods that it inherits but cannot expose 
 }
 
 TEST_CASE("a pattern in gateway.expose that cannot match a method is rejected") {
-  const auto status = troupe::gateway::options{{.expose = {"shop.Cart"}}}.validate();
+  const auto status = troupe::gateway::validate_options({{.expose = {"shop.Cart"}}});
   REQUIRE(!status);
   CHECK(mentions(status.error().message, "SERVICE.*"));
 }

@@ -12,7 +12,7 @@ add_library(local_cluster STATIC
 # Included as "local_cluster/local_cluster.hpp".
 target_include_directories(local_cluster PUBLIC "${PROJECT_SOURCE_DIR}/tools/troupe")
 target_link_libraries(local_cluster
-  PUBLIC certificate_authority troupe_static_troupe
+  PUBLIC certificate_authority troupe_gateway_options troupe_static_troupe
   PRIVATE nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
 troupe_set_warnings(local_cluster)
 troupe_optimize_lightly(local_cluster)

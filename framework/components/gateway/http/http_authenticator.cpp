@@ -10,6 +10,7 @@
 
 #include "api/bearer_token.hpp"
 #include "base/escape.hpp"
+#include "gateway/config/options.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
 #include "runtime/clock.hpp"
 

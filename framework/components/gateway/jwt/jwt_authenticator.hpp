@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "gateway/config/options.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
 #include "http/client.hpp"
 #include "http/port/credential_set.hpp"

@@ -13,7 +13,7 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "node/config/gateway_options.hpp"
+#include "gateway/config/options.hpp"
 
 struct evp_pkey_st;  // OpenSSL's EVP_PKEY
 

@@ -66,6 +66,24 @@ struct raw_arguments : options_file {
   std::vector<std::string> services, extras;
 };
 
+/// Returns the arguments without those for which `is_unused_gateway_setting` is true, and their values.
+std::vector<const char*> without_unused_gateway_settings(int argc, const char* const* argv) {
+  std::vector<const char*> kept;
+  bool has_options_ended = false;
+  for (int i = 0; i < argc; ++i) {
+    const std::string argument = argv[i];
+    has_options_ended |= argument == "--";
+    const auto equals = argument.find('=');
+    const bool takes_next = equals == std::string::npos && i + 1 < argc;
+    const auto value = takes_next ? argv[i + 1] : argument.substr(equals + 1);
+    if (!has_options_ended && is_unused_gateway_setting(option_name_of(argument), value))
+      i += takes_next;
+    else
+      kept.push_back(argv[i]);
+  }
+  return kept;
+}
+
 result<raw_arguments> split_arguments(int argc, const char* const* argv, const program_options* program) {
   raw_arguments raw;
   CLI::App parser;
@@ -85,7 +103,8 @@ result<raw_arguments> split_arguments(int argc, const char* const* argv, const p
     for (const auto& entry : program->entries())
       declare_option(parser, std::string(entry.spec.name), entry.spec.kind, raw.program_assignments)
           ->allow_extra_args(false);
-  auto arguments = to_cli11_arguments(argc, argv);
+  const auto used = without_unused_gateway_settings(argc, argv);
+  auto arguments = to_cli11_arguments(static_cast<int>(used.size()), used.data());
   if (!arguments) return arguments.error();
   try {
     parser.parse(*arguments);
@@ -99,13 +118,15 @@ result<raw_arguments> split_arguments(int argc, const char* const* argv, const p
 }
 
 /// Checks the arguments that CLI11 did not recognize. A program that declares no options may parse them
-/// itself, so then only those that look like a misspelled node option are errors.
+/// itself, so then only the options of a missing component, and those that look like a misspelled node
+/// option, are errors.
 result<void> check_extras(const std::vector<std::string>& extras, const program_options* program) {
   std::vector<std::string_view> names = {"config", "service", "help", "help_all"};
   for (const auto& registered : option_registry()) names.push_back(registered.name);
   for (const auto& argument : extras) {
     const auto name = option_name_of(argument);
-    if (program != nullptr ? !name.empty() : !nearest_name(name, names).empty())
+    if (program != nullptr ? !name.empty()
+                           : needs_missing_gateway(name) || !nearest_name(name, names).empty())
       return command_line_error(unknown_option_message(name, spelling::command_line, program));
     if (program != nullptr && program->positional().target == nullptr)
       return {code::invalid_argument, "unexpected argument '" + redact(argument) +

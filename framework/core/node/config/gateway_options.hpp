@@ -1,15 +1,10 @@
-// The parameters of a node's gateway.
+// The parameters that a node passes to its gateway. The component declares and validates the options.
 #pragma once
 
 #include <cstddef>
-#include <string>
-#include <vector>
 
 #include <troupe/options/gateway.hpp>
-#include <troupe/result.hpp>
 #include <troupe/time.hpp>
-
-#include "base/option_list.hpp"
 
 namespace troupe::gateway {
 
@@ -37,28 +32,10 @@ struct options : gateway_options, tuning {
   bool authenticates() const { return !tokens.empty() || !client_ca.empty() || authenticates_users(); }
   /// Returns true if only the methods that are marked as anonymous may be called without credentials.
   bool requires_credentials() const { return authenticates() && !allow_anonymous; }
-  /// Returns `invalid_argument` if an option is out of bounds or conflicts with another option.
-  result<void> validate() const;
 
   /// True if the clients are part of this node. They can then call all methods, whether or not they are
   /// exposed, under the node's own identity and with any metadata.
   bool is_outbound = false;
 };
-
-/// Returns the options of the port on which an attached gRPC server makes its outgoing calls. It has the
-/// limits of the node's own `gateway`, but none of its credentials or routes.
-options outbound_options(const gateway_options& gateway, std::size_t max_message_bytes);
-
-/// The options that apply to the tokens of one issuer.
-struct jwt_issuer : jwt_options {
-  std::string name = {};  // empty for `gateway.jwt.issuer`
-};
-
-/// Returns `gateway.jwt.issuer` and then `gateway.jwt.other_issuers`, or no issuer if JWTs are disabled.
-/// Errors: `invalid_argument` if an option is missing or malformed.
-result<std::vector<jwt_issuer>> parse_jwt_issuers(const jwt_options& config);
-
-option_list<gateway_options> gateway_option_list();
-option_list<jwt_options> jwt_option_list();
 
 }  // namespace troupe::gateway

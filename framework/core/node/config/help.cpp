@@ -147,6 +147,10 @@ The environment variables `TROUPE_KEYRING`, `TROUPE_CLUSTER_KEY`, `TROUPE_CERTIF
 the TOML file, but not the command line. OpenTelemetry's
 [standard variables](../guides/observability.md#use-the-otel-environment-variables) set the defaults for tracing.
 
+The sections `gateway` and `gateway.jwt` exist only in programs that
+[link `troupe::gateway`](../getting-started/installing.md#link-optional-components). Other programs reject
+`gateway.listen`, and ignore the rest.
+
 The defaults below are those of the `lan` profile. If the `local` profile has a different default, it follows
 in parentheses. The option `profile` selects the profile.
 )md";

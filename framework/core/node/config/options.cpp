@@ -11,6 +11,7 @@
 #include "membership/gossip_options.hpp"
 #include "membership/swim/message.hpp"
 #include "net/security/key.hpp"
+#include "node/config/registry.hpp"
 
 namespace troupe {
 
@@ -334,7 +335,8 @@ result<void> node_options::validate() const {
   if (auto status = connection_option_list().check(connections); !status) return status;
   if (auto status = keepalive_option_list().check(keepalive); !status) return status;
   if (auto status = validate_tracing_options(tracing); !status) return status;
-  if (auto status = gateway::options{gateway, tuning_of(*this).gateway}.validate(); !status) return status;
+  if (gateway_component_options != nullptr)
+    if (auto status = gateway_component_options().validate(*this); !status) return status;
   return router::options{routing, tuning_of(*this).routing}.validate();
 }
 

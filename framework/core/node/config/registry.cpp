@@ -1,45 +1,45 @@
 #include "node/config/registry.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/did_you_mean.hpp"
 #include "base/strings.hpp"
 #include "membership/gossip_options.hpp"
+#include "node/config/missing_component.hpp"
 
 namespace troupe {
 
 namespace {
 
-template <class Struct>
-void append(std::vector<registered_option>& registry, const option_list<Struct>& list,
-            void* (*owner_in)(node_options&)) {
-  for (const auto& spec : list.options) registry.push_back({list.full_name(spec), &spec, owner_in});
-}
-
 std::vector<registered_option> build_registry() {
   std::vector<registered_option> registry;
   for (const auto& spec : node_option_list().options)
     registry.push_back({std::string(spec.name), &spec, [](node_options& o) -> void* { return &o; }});
-  append(registry, membership::membership_option_list(), [](node_options& o) -> void* {
+  register_options(registry, membership::membership_option_list(), [](node_options& o) -> void* {
     if (!o.membership) o.membership = effective_membership_options(o);
     return &*o.membership;
   });
-  append(registry, membership::discovery_option_list(),
-         [](node_options& o) -> void* { return &o.discovery; });
-  append(registry, router::routing_option_list(), [](node_options& o) -> void* { return &o.routing; });
-  append(registry, retry::retry_option_list(), [](node_options& o) -> void* { return &o.routing.retry; });
-  append(registry, balancing::balancing_option_list(),
-         [](node_options& o) -> void* { return &o.routing.balancing; });
-  append(registry, balancing::weight_list(),
-         [](node_options& o) -> void* { return &o.routing.balancing.weight; });
-  append(registry, balancing::outlier_detection_option_list(),
-         [](node_options& o) -> void* { return &o.routing.balancing.outlier_detection; });
-  append(registry, server::server_option_list(), [](node_options& o) -> void* { return &o.server; });
-  append(registry, connection_option_list(), [](node_options& o) -> void* { return &o.connections; });
-  append(registry, keepalive_option_list(), [](node_options& o) -> void* { return &o.keepalive; });
-  append(registry, gateway::gateway_option_list(), [](node_options& o) -> void* { return &o.gateway; });
-  append(registry, tracing_option_list(), [](node_options& o) -> void* { return &o.tracing; });
-  append(registry, gateway::jwt_option_list(), [](node_options& o) -> void* { return &o.gateway.jwt; });
+  register_options(registry, membership::discovery_option_list(),
+                   [](node_options& o) -> void* { return &o.discovery; });
+  register_options(registry, router::routing_option_list(),
+                   [](node_options& o) -> void* { return &o.routing; });
+  register_options(registry, retry::retry_option_list(),
+                   [](node_options& o) -> void* { return &o.routing.retry; });
+  register_options(registry, balancing::balancing_option_list(),
+                   [](node_options& o) -> void* { return &o.routing.balancing; });
+  register_options(registry, balancing::weight_list(),
+                   [](node_options& o) -> void* { return &o.routing.balancing.weight; });
+  register_options(registry, balancing::outlier_detection_option_list(),
+                   [](node_options& o) -> void* { return &o.routing.balancing.outlier_detection; });
+  register_options(registry, server::server_option_list(),
+                   [](node_options& o) -> void* { return &o.server; });
+  register_options(registry, connection_option_list(),
+                   [](node_options& o) -> void* { return &o.connections; });
+  register_options(registry, keepalive_option_list(), [](node_options& o) -> void* { return &o.keepalive; });
+  register_options(registry, tracing_option_list(), [](node_options& o) -> void* { return &o.tracing; });
+  if (gateway_component_options != nullptr)
+    std::ranges::move(gateway_component_options().options, std::back_inserter(registry));
   return registry;
 }
 
@@ -105,6 +105,14 @@ const registered_option* find_option(std::string_view raw_name) {
   return nullptr;
 }
 
+bool needs_missing_gateway(std::string_view name) {
+  return gateway_component_options == nullptr && name.starts_with("gateway.");
+}
+
+bool is_unused_gateway_setting(std::string_view name, std::string_view value) {
+  return needs_missing_gateway(name) && (name != "gateway.listen" || value.empty());
+}
+
 bool is_rule_option(std::string_view name) {
   return name == "allow" || name == "allow_override" || name == "roles" || name == "impersonate" ||
          name == "served_by";
@@ -128,6 +136,8 @@ std::string format_option_name(std::string_view name, spelling style) {
 std::string unknown_option_message(std::string_view raw_name, spelling style,
                                    const program_options* program_opts) {
   const auto name = normalize_option_name(raw_name);
+  if (needs_missing_gateway(name))
+    return missing_component_message("the option " + format_option_name(raw_name, style), "gateway");
   const auto message = "unknown option '" + format_option_name(raw_name, style) + "'";
   std::vector<std::string_view> names = {"config", "service", "help"};
   if (style == spelling::file) names.clear();

@@ -25,7 +25,27 @@ struct registered_option {
   std::string_view section() const;
 };
 
-/// Returns all options: the top-level ones first, then the others grouped by section.
+template <class Struct>
+void register_options(std::vector<registered_option>& registry, const option_list<Struct>& list,
+                      void* (*owner_in)(node_options&)) {
+  for (const auto& spec : list.options) registry.push_back({list.full_name(spec), &spec, owner_in});
+}
+
+/// The options that an optional component adds to the registry, and their part of `node_options::validate`.
+struct component_options {
+  std::vector<registered_option> options{};
+  result<void> (*validate)(const node_options& options);
+};
+
+/// Returns the sections `gateway` and `gateway.jwt`. This weak symbol is null unless the program links them.
+[[gnu::weak]] component_options gateway_component_options();
+/// Returns true if `name` belongs to those sections, and the program does not link them.
+bool needs_missing_gateway(std::string_view name);
+/// Returns true if such a program skips this setting. Gateways may share their configuration with other
+/// programs, and their options have no effect without an address in `gateway.listen`.
+bool is_unused_gateway_setting(std::string_view name, std::string_view value);
+
+/// Returns all options of this program: the top-level ones first, then the others grouped by section.
 const std::vector<registered_option>& option_registry();
 /// Returns the option with this name, or null if it does not exist. Hyphens match underscores.
 const registered_option* find_option(std::string_view raw_name);
@@ -58,7 +78,8 @@ std::string format_option_name(std::string_view name, spelling style);
 
 /// Returns the error message for an unknown option, such as "unknown option 'naem'; did you mean 'name'?".
 /// Suggestions come from the node's options and from `program_opts`, which may be null. If no name is similar
-/// and the option came from a file, the message lists the valid options of its section.
+/// and the option came from a file, the message lists the valid options of its section. If the option
+/// belongs to a component that the program does not link, the message names the component.
 std::string unknown_option_message(std::string_view raw_name, spelling style,
                                    const program_options* program_opts = nullptr);
 

@@ -8,6 +8,7 @@
 #include "base/did_you_mean.hpp"
 #include "base/redaction.hpp"
 #include "base/strings.hpp"
+#include "node/config/missing_component.hpp"
 #include "node/config/toml_parser.hpp"
 
 namespace troupe {
@@ -72,6 +73,8 @@ void check_table_names(const toml::table& file) {
     const std::string name(key.str());
     if (find_option(name) != nullptr && !value.is_table())
       throw toml_error{key.source(), "option '" + name + "' is outside of any table; move it under [node]"};
+    if (needs_missing_gateway(name + "."))
+      throw toml_error{key.source(), missing_component_message("the option gateway.listen", "gateway")};
     if (name == "hosting")
       throw toml_error{key.source(),
                        "'hosting' options are set per service; move them under [service.\"NAME\"], with keys "
@@ -183,9 +186,13 @@ result<options_file> parse_options_file(const std::string& path, const program_o
   if (std::error_code ignored; !std::filesystem::exists(path, ignored))
     return error{code::not_found, "configuration file " + redact(path) + " does not exist"};
   try {
-    const auto root = parse_toml_file(path);
+    auto root = parse_toml_file(path);
     if (root.empty())
       return {code::invalid_argument, path + " is empty; add a table such as [node] or [service.\"NAME\"]"};
+    for (auto* const parent : {&root, root["node"].as_table()})
+      if (parent != nullptr &&
+          is_unused_gateway_setting("gateway.listen", (*parent)["gateway"]["listen"].value_or(std::string())))
+        parent->erase("gateway");
     check_table_names(root);
     options_file file{read_option_tables(root, option_table_names())};
     std::ranges::move(read_service_tables(root), std::back_inserter(file.node_assignments));

@@ -6,7 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "components/gateway/jwt/test_issuer.hpp"
-#include "node/config/gateway_options.hpp"
+#include "gateway/config/options.hpp"
 
 namespace troupe::jwt_verifier_test {
 

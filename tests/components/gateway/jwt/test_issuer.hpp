@@ -8,8 +8,8 @@
 
 #include <openssl/evp.h>
 
+#include "gateway/config/options.hpp"
 #include "gateway/http/base64.hpp"
-#include "node/config/gateway_options.hpp"
 
 namespace troupe::test {
 

@@ -1,4 +1,4 @@
-#include "node/config/gateway_options.hpp"
+#include "gateway/config/options.hpp"
 
 #include <algorithm>
 #include <array>
@@ -11,6 +11,7 @@
 #include "base/ip_range.hpp"
 #include "base/name_validation.hpp"
 #include "base/url.hpp"
+#include "node/config/registry.hpp"
 
 namespace troupe::gateway {
 
@@ -127,6 +128,8 @@ constexpr std::array all_options = {
 // own table, and `authenticator` can be set only in code.
 static_assert(covers_all_members<gateway_options>(all_options, 4));
 
+option_list<gateway_options> gateway_option_list() { return {"gateway", all_options}; }
+
 bool is_path_prefix(std::string_view prefix) {
   const auto is_allowed = [](char character) { return character == '/' || is_name_character(character); };
   return prefix.starts_with('/') && !prefix.ends_with('/') && std::ranges::all_of(prefix, is_allowed) &&
@@ -210,6 +213,8 @@ constexpr std::array jwt_option_table = {
 };
 static_assert(covers_all_members<jwt_options>(jwt_option_table));
 
+option_list<jwt_options> jwt_option_list() { return {"gateway.jwt", jwt_option_table}; }
+
 /// Returns true if an attacker on the network cannot replace the keys that are fetched from `location`.
 bool is_safe_key_url(std::string_view location) {
   const auto url = parse_http_url(location);
@@ -288,8 +293,6 @@ result<jwt_issuer> parse_other_issuer(const std::string& entry, const jwt_option
 
 }  // namespace
 
-option_list<gateway_options> gateway_option_list() { return {"gateway", all_options}; }
-
 options outbound_options(const gateway_options& gateway, std::size_t max_message_bytes) {
   return {{.access_log = gateway.access_log,
            .error_detail = gateway.error_detail,
@@ -303,22 +306,21 @@ options outbound_options(const gateway_options& gateway, std::size_t max_message
           /*is_outbound=*/true};
 }
 
-result<void> options::validate() const {
-  if (auto status = gateway_option_list().check(*this); !status) return status;
-  if (auto status = validate_proxy_options(*this); !status) return status;
-  for (const auto& pattern : expose)
+result<void> validate_options(const options& config) {
+  if (auto status = gateway_option_list().check(config); !status) return status;
+  if (auto status = validate_proxy_options(config); !status) return status;
+  for (const auto& pattern : config.expose)
     if (!is_method_pattern(pattern))
       return option_error("gateway.expose", "'" + pattern + "'",
                           "a list of SERVICE.METHOD or SERVICE.*, such as shop.Cart.*");
-  if (const auto issuers = parse_jwt_issuers(jwt); !issuers && !listen.empty()) return issuers.error();
-  if (!listen.empty() && certificate.empty() && !client_ca.empty())
+  if (const auto issuers = parse_jwt_issuers(config.jwt); !issuers && !config.listen.empty())
+    return issuers.error();
+  if (!config.listen.empty() && config.certificate.empty() && !config.client_ca.empty())
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.client_ca is set");
-  if (!listen.empty() && certificate.empty() && !certificate_key.empty())
+  if (!config.listen.empty() && config.certificate.empty() && !config.certificate_key.empty())
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.certificate_key is set");
-  return listen.empty() ? result<void>() : validate_listen(*this);
+  return config.listen.empty() ? result<void>() : validate_listen(config);
 }
-
-option_list<jwt_options> jwt_option_list() { return {"gateway.jwt", jwt_option_table}; }
 
 result<std::vector<jwt_issuer>> parse_jwt_issuers(const jwt_options& config) {
   std::vector<jwt_issuer> issuers;
@@ -340,3 +342,14 @@ result<std::vector<jwt_issuer>> parse_jwt_issuers(const jwt_options& config) {
 }
 
 }  // namespace troupe::gateway
+
+troupe::component_options troupe::gateway_component_options() {
+  component_options component{.validate = [](const node_options& node) {
+    return gateway::validate_options({node.gateway, tuning_of(node).gateway});
+  }};
+  register_options(component.options, gateway::gateway_option_list(),
+                   [](node_options& node) -> void* { return &node.gateway; });
+  register_options(component.options, gateway::jwt_option_list(),
+                   [](node_options& node) -> void* { return &node.gateway.jwt; });
+  return component;
+}

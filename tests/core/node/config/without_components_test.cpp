@@ -1,0 +1,52 @@
+// Tests for the options of a program that links only the core.
+#include <array>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include <troupe/node.hpp>
+
+#include "support/scratch_directory.hpp"
+
+using namespace troupe;
+
+namespace {
+
+result<command_line> read_argument(const std::string& argument) {
+  const std::array arguments = {"program", argument.c_str()};
+  return read_command_line(2, arguments.data(), {});
+}
+
+void check_needs_gateway(const std::string& argument) {
+  const auto parsed = read_argument(argument);
+  REQUIRE_MESSAGE(!parsed, argument);
+  CHECK_MESSAGE(parsed.error().message.find("link it with troupe::gateway") != std::string::npos,
+                parsed.error().message);
+}
+
+TEST_CASE("the help of a program without the gateway lists none of its options") {
+  CHECK(read_argument("--help-all").value().help.find("--gateway.") == std::string::npos);
+}
+
+TEST_CASE("an address for the gateway is rejected with the name of the component") {
+  check_needs_gateway("--gateway.listen=127.0.0.1:0");
+  const scratch_directory scratch;
+  for (const auto* text : {"[gateway]\nlisten = '127.0.0.1:0'", "[node]\ngateway.listen = '127.0.0.1:0'"}) {
+    scratch.write("node.toml", text);
+    check_needs_gateway("--config=" + (scratch.path() / "node.toml").string());
+  }
+}
+
+TEST_CASE("a program without the gateway can share the other settings of gateways") {
+  const std::array arguments = {"program", "--gateway.jwt.issuer", "a", "--gateway.access-log=true", "--name",
+                                "cart"};
+  CHECK(read_command_line(6, arguments.data(), {}).value().options.name == "cart");
+  const scratch_directory scratch;
+  for (const auto* text :
+       {"[gateway]\nlisten = ''", "[gateway.jwt]\nissuer = 'a'", "[node]\ngateway.access_log = true"}) {
+    scratch.write("node.toml", text);
+    CHECK(read_argument("--config=" + (scratch.path() / "node.toml").string()));
+  }
+}
+
+}  // namespace
