@@ -30,8 +30,9 @@
 #include "base/os/resource_limits.hpp"
 #include "base/os/thread.hpp"
 #include "base/redaction.hpp"
+#include "node/admin/http_extensions.hpp"
 #include "node/config/environment.hpp"
-#include "node/config/otel_variables.hpp"
+#include "node/config/missing_component.hpp"
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
 #include "node/systemd_notifier.hpp"
@@ -305,7 +306,12 @@ int run_program(int argc, char** argv, program_options* program_opts, node_optio
 }  // namespace
 
 std::vector<std::string> apply_otel_environment(node_options& options) {
-  return apply_otel_variables(options, getenv_or_empty, start_monitoring != nullptr);
+  if (apply_otel_variables != nullptr) return apply_otel_variables(options, getenv_or_empty);
+  for (const char* name : {"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT",
+                           "OTEL_TRACES_EXPORTER", "OTEL_TRACES_SAMPLER"})
+    if (const auto value = getenv_or_empty(name); !value.empty() && value != "none")
+      return {"ignoring the OTEL variables: " + missing_component_message(name, "monitoring")};
+  return {};
 }
 
 int run(int argc, char** argv, const node_options& defaults, const std::function<void(node&)>& setup) {

@@ -206,8 +206,8 @@ node connect(const std::string& address, node_options options = {});
 
 /// Overwrites the tracing options for which a standard OpenTelemetry environment variable, such as
 /// OTEL_EXPORTER_OTLP_ENDPOINT, is set. Returns a warning for each variable that is invalid or unsupported.
-/// `run` applies this to its `defaults`, so call it only if you construct a `node` yourself. See
-/// framework/docs/guides/observability.md.
+/// Changes nothing unless the program links `troupe::monitoring`. `run` applies this to its `defaults`, so
+/// call it only if you construct a `node` yourself. See framework/docs/guides/observability.md.
 std::vector<std::string> apply_otel_environment(node_options& options);
 
 /// Implements `main` for a server. Parses the command line (--help lists the options), starts a node, calls

@@ -1,6 +1,7 @@
 # This program does not link the gateway.
 troupe_add_test(monitoring
-  SOURCES custom_spans_test.cpp health_test.cpp metrics_test.cpp trace_export_test.cpp traces_test.cpp
+  SOURCES custom_spans_test.cpp health_test.cpp metrics_test.cpp otel_variables_test.cpp trace_export_test.cpp
+    traces_test.cpp
   LINKS troupe_test_schemas troupe_static_monitoring troupe_static_sqlite nlohmann_json::nlohmann_json OpenSSL::SSL
     nghttp2::nghttp2
   SECONDS 120 LOOPS

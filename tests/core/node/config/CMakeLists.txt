@@ -2,7 +2,6 @@ troupe_add_test(config
   SOURCES
     help_test.cpp
     options_test.cpp
-    otel_variables_test.cpp
     program_options_test.cpp
     registry_test.cpp
     traffic_policy_file_test.cpp

@@ -1,5 +1,6 @@
 // Tests for the options of a program that links only the core.
 #include <array>
+#include <cstdlib>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -47,6 +48,16 @@ TEST_CASE("a program without the gateway can share the other settings of gateway
     scratch.write("node.toml", text);
     CHECK(read_argument("--config=" + (scratch.path() / "node.toml").string()));
   }
+}
+
+TEST_CASE("an OTLP endpoint in the environment is ignored with the name of the component") {
+  node_options options;
+  ::setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://otel:4318", 1);
+  const auto warnings = apply_otel_environment(options);
+  ::unsetenv("OTEL_EXPORTER_OTLP_ENDPOINT");
+  CHECK(options.gateway.otlp_endpoint.empty());
+  REQUIRE(warnings.size() == 1);
+  CHECK(warnings[0].find("link it with troupe::monitoring") != std::string::npos);
 }
 
 }  // namespace

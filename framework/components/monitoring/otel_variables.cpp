@@ -1,11 +1,16 @@
-#include "node/config/otel_variables.hpp"
-
+// Translates OpenTelemetry's standard environment variables into node options.
+//
+// As the specification requires, an empty variable counts as unset, enumerated values are case-insensitive,
+// and an invalid value is ignored with a warning.
+// Source: https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables and
+// https://opentelemetry.io/docs/specs/otel/protocol/exporter.
 #include <string_view>
 #include <utility>
 
 #include "base/redaction.hpp"
 #include "base/strings.hpp"
 #include "base/url.hpp"
+#include "node/admin/http_extensions.hpp"
 #include "node/config/options.hpp"
 
 namespace troupe {
@@ -41,7 +46,7 @@ class otel_translator {
  public:
   otel_translator(node_options& options, const variable_reader& read) : options_(options), read_(read) {}
 
-  std::vector<std::string> translate(bool can_export) && {
+  std::vector<std::string> translate() && {
     if (is_sdk_disabled()) {
       options_.gateway.otlp_endpoint.clear();
       return {};
@@ -56,7 +61,7 @@ class otel_translator {
     if (is_export_disabled())
       options_.gateway.otlp_endpoint.clear();
     else
-      set_endpoint(can_export);
+      set_endpoint();
     return std::move(warnings_);
   }
 
@@ -121,17 +126,13 @@ class otel_translator {
     return true;
   }
 
-  void set_endpoint(bool can_export) {
+  void set_endpoint() {
     auto url = get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT");
     if (url.value.empty() && options_.gateway.otlp_endpoint.empty() &&
         get("OTEL_TRACES_EXPORTER").lists("otlp"))
       url = {"OTEL_TRACES_EXPORTER", "http://localhost:4318"};
     if (url.value.empty()) return;
     const auto ignore = [&](const std::string& reason) { warn("ignoring " + url.name + ": " + reason); };
-    if (!can_export)
-      return ignore(
-          "this program cannot export spans; link it with troupe::monitoring (pkg-config: "
-          "troupe-monitoring)");
     const auto protocol = get("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL");
     if (protocol.keyword() == "grpc")
       return ignore(protocol.describe() +
@@ -152,9 +153,8 @@ class otel_translator {
 
 }  // namespace
 
-std::vector<std::string> apply_otel_variables(node_options& options, const variable_reader& read,
-                                              bool can_export) {
-  return otel_translator(options, read).translate(can_export);
+std::vector<std::string> apply_otel_variables(node_options& options, const variable_reader& read) {
+  return otel_translator(options, read).translate();
 }
 
 }  // namespace troupe

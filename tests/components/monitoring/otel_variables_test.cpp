@@ -1,6 +1,4 @@
 // Tests for the translation of OTEL_* environment variables, and for the options that they set.
-#include "node/config/otel_variables.hpp"
-
 #include <array>
 #include <map>
 #include <string>
@@ -8,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include "node/admin/http_extensions.hpp"
 #include "node/config/options.hpp"
 
 using namespace troupe;
@@ -23,11 +22,10 @@ struct otel_outcome {
 };
 
 /// The names of `variables` omit the prefix "OTEL_".
-otel_outcome translate_otel(std::map<std::string, std::string> variables, bool can_export = true) {
+otel_outcome translate_otel(std::map<std::string, std::string> variables) {
   otel_outcome outcome;
   const auto read = [&variables](const std::string& name) { return variables[name.substr(5)]; };
-  for (const auto& warning : apply_otel_variables(outcome.options, read, can_export))
-    outcome.warnings += warning + "\n";
+  for (const auto& warning : apply_otel_variables(outcome.options, read)) outcome.warnings += warning + "\n";
   CHECK(outcome.options.validate());
   return outcome;
 }
@@ -37,7 +35,7 @@ const std::pair<const std::string, std::string> otel_endpoint{"EXPORTER_OTLP_END
 }  // namespace
 
 TEST_CASE("without OTEL variables, the options keep their defaults") {
-  const auto outcome = translate_otel({}, false);
+  const auto outcome = translate_otel({});
   CHECK(outcome.endpoint().empty());
   CHECK(outcome.options.tracing.sample_ratio == 1. / 64);
   CHECK(outcome.warnings.empty());
@@ -59,7 +57,7 @@ TEST_CASE("choosing the OTLP exporter keeps an endpoint that the program has set
   const auto read = [](const std::string& name) {
     return std::string(name == "OTEL_TRACES_EXPORTER" ? "otlp" : "");
   };
-  CHECK(apply_otel_variables(options, read, true).empty());
+  CHECK(apply_otel_variables(options, read).empty());
   CHECK(options.gateway.otlp_endpoint == "http://otel:4318");
 }
 
@@ -99,7 +97,6 @@ TEST_CASE("an endpoint that the program cannot use is ignored with a warning") {
     CHECK_MESSAGE(outcome.warns(reason), outcome.warnings);
     CHECK(!outcome.warns("HUNTER2"));
   };
-  check_ignored(translate_otel({otel_endpoint}, false), "troupe::monitoring");
   check_ignored(translate_otel({otel_endpoint, {"EXPORTER_OTLP_PROTOCOL", "grpc"}}), "use http/json");
   check_ignored(translate_otel({otel_endpoint, {"TRACES_EXPORTER", "zipkin"}}), "set it to otlp");
   check_ignored(translate_otel({{"EXPORTER_OTLP_ENDPOINT", "http://ann:HUNTER2@a"}}), "must be a URL");
