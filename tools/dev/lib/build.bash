@@ -178,6 +178,9 @@ configure() {
     (packages=(clang-19) && install_packages)
     ! command -v clang++-19 >/dev/null || local -x CXX=clang++-19
   fi
+  # Packages, and the tests and benchmarks of their build, export only the public symbols. The preset leaves this off,
+  # because every library then waits for all components.
+  [ "$troupe_preset" != release ] || set -- -DTROUPE_HIDE_SYMBOLS=ON "$@"
   say "Configuring $troupe_build"
   cmake -S "$troupe_root" --preset "$troupe_preset" ${TROUPE_WERROR:+"-DTROUPE_WERROR=$TROUPE_WERROR"} \
     --log-level=WARNING "$@" >/dev/null
