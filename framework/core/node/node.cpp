@@ -70,7 +70,7 @@ node connect(const std::string& address, node_options options) {
 
 void node::host_service(const interface_descriptor& interface, const service_config& config,
                         std::function<std::unique_ptr<service>()> factory, detail::overridden_hooks hooks) {
-  if (const auto problem = impl_->blocking_call_error()) throw start_error(*problem);
+  if (const auto problem = impl_->hosting_error()) throw start_error(*problem);
   const auto make_instance = [factory = std::move(factory)](std::size_t) { return factory(); };
   if (const auto hosted = impl_->host(interface, config, make_instance, hooks); !hosted)
     throw start_error(hosted.error());

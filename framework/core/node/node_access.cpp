@@ -69,7 +69,7 @@ std::string node_access::shutdown_reason() const {
 }
 
 void node_access::extend(const std::function<result<void>(node_impl&)>& add) const {
-  if (const auto problem = impl_.blocking_call_error()) throw start_error(*problem);
+  if (const auto problem = impl_.hosting_error()) throw start_error(*problem);
   const std::lock_guard lock(impl_.hosting_mutex);
   if (impl_.stopped()) throw start_error({code::unavailable, "the node is stopping"});
   if (const auto added = add(impl_); !added) throw start_error(added.error());

@@ -428,6 +428,14 @@ bool node_impl::is_on_actor_thread() const {
   return port->is_on_event_loop() || runtime::run_queue::current() != nullptr;
 }
 
+std::optional<error> node_impl::hosting_error() const {
+  if (auto problem = blocking_call_error()) return problem;
+  if (!runtime::actor_system::is_on_pool_thread()) return std::nullopt;
+  return error{code::failed_precondition,
+               "hosting or publishing a service waits for the worker pool, so an event-based CAF actor or a "
+               "job of on_pool cannot do it; do it where the node is set up"};
+}
+
 std::optional<error> node_impl::blocking_call_error() const {
   if (!port->is_in_this_process())
     return error{code::failed_precondition,

@@ -56,6 +56,8 @@ class node_impl final : public managed_node {
   void warn_about_unknown_services();
   /// Returns true if this thread is running an actor, so that blocking on another actor could deadlock.
   bool is_on_actor_thread() const;
+  /// Like `blocking_call_error`, for hosting, which also waits for the worker pool.
+  std::optional<error> hosting_error() const;
   /// Returns an error if this thread cannot make a blocking call to the node's actors now.
   std::optional<error> blocking_call_error() const;
   /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.

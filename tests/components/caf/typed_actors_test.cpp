@@ -220,6 +220,19 @@ TEST_CASE_FIXTURE(bank_cluster, "caf: the handle of a hosted service exits when 
   CHECK_THROWS_AS(troupe::hosted_actor<bank::Ledger>(node), troupe::start_error);
 }
 
+TEST_CASE_FIXTURE(bank_cluster, "caf: an actor that publishes itself gets an error instead of a deadlock") {
+  std::promise<std::string> outcome;
+  node.system().spawn([&](caf::event_based_actor* own) {
+    try {
+      troupe::publish<bank::Ledger>(node, caf::actor_cast<caf::actor>(own));
+      outcome.set_value("published");
+    } catch (const troupe::start_error& failure) {
+      outcome.set_value(failure.what());
+    }
+  });
+  CHECK(outcome.get_future().get().find("where the node is set up") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(bank_cluster, "caf: a subscriber sees the current members, and then each change once") {
   troupe::subscribe_to_members(node, self);
   CHECK(next_event(self) == "+teller-1");
