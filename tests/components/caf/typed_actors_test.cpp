@@ -5,6 +5,7 @@
 #include <future>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -231,6 +232,81 @@ TEST_CASE_FIXTURE(bank_cluster, "caf: an actor that publishes itself gets an err
     }
   });
   CHECK(outcome.get_future().get().find("where the node is set up") != std::string::npos);
+}
+
+/// Keeps requests unanswered after their actor has quit. The actor cannot do that itself, because a promise
+/// of CAF 0.17 owns its actor, so both would leak.
+struct held_requests {
+  std::mutex mutex;
+  std::vector<caf::response_promise> promises;
+};
+
+/// Holds a request for a balance or a copy without responding, and then exits with `reason`.
+class quitting_ledger final : public caf::event_based_actor {
+ public:
+  quitting_ledger(caf::actor_config& config, caf::error reason, held_requests* held)
+      : event_based_actor(config), reason_(std::move(reason)), held_(held) {}
+
+  caf::behavior make_behavior() override {
+    const auto hold_and_quit = [this] {
+      auto promise = make_response_promise();
+      const std::lock_guard lock(held_->mutex);
+      held_->promises.push_back(promise);
+      quit(reason_);
+      return promise;
+    };
+    return {[=](bank::ledger_balance_atom, const std::string&) { return hold_and_quit(); },
+            [=](bank::ledger_copy_atom, const bank::Entry&) { return hold_and_quit(); },
+            [](bank::ledger_withdraw_atom, const std::string&, std::int64_t) {}};
+  }
+
+ private:
+  caf::error reason_;
+  held_requests* held_;
+};
+
+TEST_CASE_FIXTURE(bank_cluster,
+                  "caf: a request that crashes its actor is not retried, and a new actor is spawned") {
+  held_requests held;
+  cluster.add("ledger", 2, [&held](troupe::node& host) {
+    troupe::publish<bank::Ledger>(host, [&host, &held] {
+      return host.system().spawn<quitting_ledger>(caf::make_error(caf::sec::runtime_error), &held);
+    });
+  });
+  const auto stub = node.client<bank::Ledger>();
+  for (int round = 0; round < 3; ++round) {
+    const auto reply = stub.balance("ann").result().wait();
+    CHECK(reply.error().code == code::internal);
+    CHECK(reply.error().attempts.size() == 1);
+    CHECK(
+        cluster.eventually([&] { return stub.withdraw("ann", 1).to_node(reply.replica()).result().wait(); }));
+  }
+}
+
+TEST_CASE_FIXTURE(bank_cluster,
+                  "caf: an actor that quits fails its held requests, and ends its hosted handle") {
+  held_requests held;
+  troupe::publish<bank::Ledger>(node, node.system().spawn<quitting_ledger>(caf::error(), &held));
+  const auto handle = troupe::hosted_actor<bank::Ledger>(node).address();
+  self->monitor(caf::actor_cast<caf::actor>(handle));
+  const auto stub = node.client<bank::Ledger>();
+  REQUIRE(cluster.eventually([&] { return stub.withdraw("ann", 1).result().wait(); }));
+  CHECK(troupe::hosted_actor<bank::Ledger>(node).address() ==
+        handle);  // It has lived on without a reference.
+  CHECK(stub.copy({}).result().wait().error().code == code::unavailable);
+  CHECK_FALSE(await_down(self));
+}
+
+TEST_CASE_FIXTURE(bank_cluster,
+                  "caf: a send that fails is logged, and an unexpected result harms no other caller") {
+  cluster.add("ledger", 1, publish_ledger);
+  const auto remote = troupe::remote_actor<bank::Ledger>(node);
+  CHECK(cluster.eventually([&] {
+    caf::anon_send(remote, bank::ledger_withdraw_atom_v, std::string(), std::int64_t{1});
+    return cluster.log().find("no such account") != std::string::npos;
+  }));
+  caf::anon_send(caf::actor_cast<caf::actor>(remote), caf::make_error(caf::sec::unexpected_message));
+  CHECK(ask_balance(self, remote) == "ledger-1");
 }
 
 TEST_CASE_FIXTURE(bank_cluster, "caf: a subscriber sees the current members, and then each change once") {
