@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "../actor_commands.hpp"
 #include "../admin_json.hpp"
@@ -108,10 +109,18 @@ template <class MakeCall>
 void call_actor_owner(const common_options& common, const actor_command_options& options,
                       const std::string& outcome, MakeCall make_call) {
   const connection cluster(common);
-  const auto owner = locate_owner(cluster, options.service, options.key);
   const auto name = options.service + " '" + options.key + "'";
-  (void)response_or_throw(
-      make_call(cluster.actor_admin()).to_node(cluster.require_node(owner)).result().wait());
+  std::string owner;
+  // During a handoff, the actor can move after it has been located.
+  for (int retries_left = 50;; --retries_left) {
+    owner = locate_owner(cluster, options.service, options.key);
+    auto reply = make_call(cluster.actor_admin()).to_node(cluster.require_node(owner)).result().wait();
+    if (reply || retries_left == 0 || !reply.error().message.starts_with("the command did not run")) {
+      (void)response_or_throw(std::move(reply));
+      break;
+    }
+    std::this_thread::sleep_for(100ms);
+  }
   print_outcome(common, name + ": " + outcome,
                 json::object({{"service", options.service}, {"key", options.key}, {"owner", owner}}));
 }
