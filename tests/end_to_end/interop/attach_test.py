@@ -268,6 +268,7 @@ class Failures(unittest.TestCase):
     def test_streams_and_blocked_uploads_stay_within_the_memory_limit(self):
         [server] = self.fleet.start_replicas(1, "--max-memory-bytes", "16MiB", "--unresponsive-after", "10m")
         server.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, server.process.pid, os.WSTOPPED)
         notes = self.fleet.notes
         for count, start in ((300, lambda: notes.List(Note(), **CALL)),
                              (30, lambda: notes.Chat(iter([Note(data=bytes(1 << 20))] * 8), **CALL))):
