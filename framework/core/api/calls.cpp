@@ -9,6 +9,7 @@
 #include "api/running_call.hpp"
 #include "router/channel.hpp"
 #include "router/outgoing_call.hpp"
+#include "runtime/clock.hpp"
 #include "wire/reader_guard.hpp"
 
 namespace troupe::detail {
@@ -84,6 +85,8 @@ void cancel(call_ptr call, const channel_ptr& channel) { channel->cancel(std::mo
 
 void call_awaiter::await_suspend(awaiting_coroutine handler) {
   auto& outgoing = unsent_.get();
+  if (const auto* const ctx = handler.cancellation; ctx != nullptr && ctx->cancelled())
+    is_too_late_ = ctx->deadline() == never || ctx->deadline() <= runtime::now();
   outgoing.completion_queue = runtime::run_queue::current();
   outgoing.on_done = [handler](const call_ptr&) { handler.resume(); };
   is_suspended_ = true;
@@ -91,6 +94,10 @@ void call_awaiter::await_suspend(awaiting_coroutine handler) {
   // The coroutine frame, which contains this awaiter, may be destroyed before `submit` returns.
   const auto keep_alive = unsent_.channel;
   keep_alive->submit(unsent_.call);
+}
+
+void call_awaiter::cancel_if_failed() const {
+  if (unsent_.call->failure()) throw operation_cancelled();
 }
 
 // Prevents a late response from resuming a destroyed handler. This destructor and `on_done` both run on the

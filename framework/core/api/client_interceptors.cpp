@@ -193,6 +193,8 @@ void client_interceptors::chain::fail(code code, std::string_view message) {
 void client_interceptors::chain::fail_as_intended(const std::exception_ptr& exception) {
   try {
     std::rethrow_exception(exception);
+  } catch (const operation_cancelled& cancellation) {
+    fail(code::cancelled, cancellation.what());
   } catch (const application_error& intended) {
     fail(intended.code(), intended.what());
   } catch (const call_failed& intended) {

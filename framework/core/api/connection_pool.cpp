@@ -208,6 +208,8 @@ task<> supervise_job(std::shared_ptr<connection_pool_state> pool, connection_wor
     pool->statistics->jobs.with(pool->options.name, to_string(status)).increment();
     if (status != code::ok) span.set_error(to_string(status));
   });
+  // A loop that retries must let the service run, and must end once its request has been cancelled.
+  if (runtime::now() >= deadline) co_await sleep(1ms);
   const auto job = std::make_shared<pool_job>(pool, std::move(work), deadline);
   try {
     if (runtime::now() >= deadline || (cancellation != nullptr && cancellation->cancelled()))
@@ -215,6 +217,8 @@ task<> supervise_job(std::shared_ptr<connection_pool_state> pool, connection_wor
     co_await with_timeout(deadline - runtime::now(), job->run());
     status = code::ok;
     co_return;
+  } catch (const operation_cancelled&) {
+    if (runtime::now() < deadline) throw;
   } catch (const application_error& failure) {
     status = failure.code();
     if (runtime::now() < deadline) throw;

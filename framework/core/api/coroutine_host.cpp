@@ -31,6 +31,8 @@ void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr&
   std::string message;
   try {
     std::rethrow_exception(exception);
+  } catch (const operation_cancelled& cancellation) {
+    return ctx.fail(error{code::cancelled, cancellation.what()});
   } catch (const framework_error& failure) {
     return ctx.fail(error{failure.code(), failure.what()});
   } catch (const application_error& intended) {

@@ -7,6 +7,7 @@
 
 #include <stdexcept>
 #include <string>
+#include <utility>
 
 #include <troupe/call_error.hpp>
 
@@ -36,11 +37,16 @@ class framework_error : public application_error {
 };
 
 /// Thrown by a wait, such as `sleep`, if the request is cancelled or a background task's service is stopping.
-/// It normally needs no handling, and is not logged. See framework/docs/guides/coroutines.md.
-class operation_cancelled : public framework_error {
+/// It normally needs no handling, and is not logged. It does not derive from `std::exception`, so that a
+/// retry loop does not catch it by accident. See framework/docs/guides/coroutines.md.
+class operation_cancelled {
  public:
-  explicit operation_cancelled(const std::string& message = "the request was cancelled")
-      : framework_error(code::cancelled, message) {}
+  explicit operation_cancelled(std::string reason = "the request was cancelled")
+      : reason_(std::move(reason)) {}
+  const char* what() const noexcept { return reason_.c_str(); }
+
+ private:
+  std::string reason_;
 };
 
 /// Restarts the service. Throw it if the service's state can no longer be trusted. All of the service's

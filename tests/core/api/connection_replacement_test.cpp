@@ -44,7 +44,7 @@ class endless_feed final : public feed::FeedService {
       // Large items exhaust the flow-control window.
       for (feed::Number number{.value = 1, .bytes = byte_vector(50'000)};; ++number.value)
         co_await numbers.send(number);
-    } catch (const application_error&) {
+    } catch (const operation_cancelled&) {
       ++counts_->closed_by_reader;
       throw;
     }

@@ -43,8 +43,8 @@ class feed_service final : public feed::FeedService {
         co_await numbers.send(number);
         ++state_->sent;
       }
-    } catch (const application_error& failure) {
-      state_->cancelled += failure.code() == code::cancelled ? 1 : 0;
+    } catch (const operation_cancelled&) {
+      ++state_->cancelled;
       throw;
     }
   }

@@ -45,8 +45,8 @@ class store_service final : public store::StoreService {
         if (name == "throw") throw std::runtime_error("the disk is gone");
         while (name == "hold" && !state_->release) co_await ctx.sleep(1ms);
       }
-    } catch (const application_error& failure) {
-      state_->cancelled += failure.code() == code::cancelled ? 1 : 0;
+    } catch (const operation_cancelled&) {
+      ++state_->cancelled;
       throw;
     }
     co_return results;

@@ -391,5 +391,26 @@ TEST_CASE("an event throws instead of waking the handler of another service obje
   }));
 }
 
+TEST_CASE("a loop that retries after every std::exception ends with its request") {
+  const body_function sleeps = [](context&, scenario&) -> task<> {
+    for (;;) try {
+        co_await throw_after(10ms, "try again");
+      } catch (const std::exception&) {
+      }
+  };
+  const body_function calls = [](context& ctx, scenario& test) -> task<> {
+    for (;;) try {
+        co_return co_await test.self->write(ctx);
+      } catch (const std::exception&) {
+      }
+  };
+  for (const auto body : {sleeps, calls})
+    CHECK(with_runner(body, [](simulation& sim, scenario& test, const client<Runner>& stub) {
+      sim.check(!stub.run().timeout(300ms).result().wait(), "the call times out");
+      sim.wait(1s);
+      sim.check(test.running == 0 && test.cancelled == 1, "the loop has ended");
+    }));
+}
+
 }  // namespace
 }  // namespace waits

@@ -135,11 +135,19 @@ class call_awaiter {
   void await_suspend(awaiting_coroutine handler);
 
  protected:
-  call_ptr take_call() { return is_suspended_ = false, std::move(unsent_.call); }
+  call_ptr take_call() {
+    is_suspended_ = false;
+    if (is_too_late_) cancel_if_failed();
+    return std::move(unsent_.call);
+  }
 
   unsent_call unsent_;
 
  private:
+  /// Throws `operation_cancelled` if the call has failed, so that a loop that retries it ends.
+  void cancel_if_failed() const;
+
+  bool is_too_late_ = false;  // the handler had been cancelled, and had no time left
   bool is_suspended_ = false;
   bool is_read_only_ = false;
 };

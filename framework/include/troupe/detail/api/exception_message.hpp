@@ -4,6 +4,8 @@
 #include <exception>
 #include <string>
 
+#include <troupe/application_error.hpp>
+
 namespace troupe {
 
 /// Returns a phrase such as "threw an exception: out of range", to be appended to the name of the code that
@@ -13,6 +15,8 @@ inline std::string describe_current_exception() {
     throw;
   } catch (const std::exception& exception) {
     return std::string("threw an exception: ") + exception.what();
+  } catch (const operation_cancelled& cancellation) {
+    return std::string("threw an exception: ") + cancellation.what();
   } catch (...) {
     return "threw an exception that does not derive from std::exception";
   }
