@@ -306,13 +306,13 @@ void timer_handle::cancel() const {
   if (const auto state = state_.lock()) state->cancel();
 }
 
-timer_handle context::every(duration period, task_function work, timer_options options) const {
+timer_handle context::every(saturated_duration period, task_function work, timer_options options) const {
   require_one_millisecond(period, "period");
   options.first_delay = options.first_delay.value_or(period);
-  return start_timer(period, std::move(work), std::move(options));
+  return start_timer(duration(period), std::move(work), std::move(options));
 }
 
-timer_handle context::after(duration delay, task_function work, timer_options options) const {
+timer_handle context::after(saturated_duration delay, task_function work, timer_options options) const {
   options.first_delay = delay;
   return start_timer(std::nullopt, std::move(work), std::move(options));
 }
@@ -323,7 +323,7 @@ timer_handle context::start_timer(std::optional<duration> period, task_function 
     throw framework_error(code::failed_precondition,
                           "a virtual actor cannot use every() or after(), because it can be deactivated at "
                           "any time; use set_timer() or set_reminder()");
-  const auto timeout = options.timeout.value_or(default_run_timeout(period.value_or(0s)));
+  const duration timeout = options.timeout.value_or(default_run_timeout(period.value_or(0s)));
   require_one_millisecond(timeout, "timeout");
   const auto plan = std::make_shared<timer_plan>(
       timer_plan{std::move(work), time_after(*options.first_delay), period, timeout});

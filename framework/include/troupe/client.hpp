@@ -170,7 +170,7 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   /// Sets the timeout for the whole call, including retries, and overrides `$Troupe.timeout` and the
   /// traffic policy. The maximum is 24 hours. A deadline inherited from a handler's context still applies if
   /// it is earlier.
-  call&& timeout(duration limit)&& {
+  call&& timeout(saturated_duration limit)&& {
     unsent_.set_timeout(limit);
     return std::move(*this);
   }

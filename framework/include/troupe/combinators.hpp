@@ -284,7 +284,7 @@ task<result<T>> race_with_timer(duration limit, task<T> operation) {
 ///
 /// For a single call, prefer `call::timeout`, which also sends the deadline to the replica.
 template <detail::awaitable Operation>
-auto with_timeout(duration limit, Operation&& operation) {
+auto with_timeout(saturated_duration limit, Operation&& operation) {
   return fallible(detail::race_with_timer(limit, detail::as_task(std::forward<Operation>(operation))));
 }
 

@@ -209,7 +209,7 @@ class context {
   }
 
   /// The same as `troupe::sleep`: `co_await ctx.sleep(20ms)`.
-  auto sleep(duration delay) const { return troupe::sleep(delay); }
+  auto sleep(saturated_duration delay) const { return troupe::sleep(delay); }
 
   /// Starts a background task on the service's actor. The task may outlive the handler, so it must not use
   /// this context. A graceful shutdown cancels it after the drain, and exceptions that it throws are logged.
@@ -228,10 +228,10 @@ class context {
   ///
   /// Throws `std::invalid_argument` if the period or the timeout is below 1 ms. Throws `application_error` in
   /// a virtual actor, which uses `set_timer` instead.
-  timer_handle every(duration period, task_function work, timer_options options = {}) const;
+  timer_handle every(saturated_duration period, task_function work, timer_options options = {}) const;
   /// Like `every`, but runs `work` once, after `delay`. The default timeout is 10 s, and `first_delay` is
   /// ignored.
-  timer_handle after(duration delay, task_function work, timer_options options = {}) const;
+  timer_handle after(saturated_duration delay, task_function work, timer_options options = {}) const;
   /// Sets whether this instance of the service accepts requests. A replica without a ready instance leaves
   /// load balancing, rejects requests without executing them, and fails the node's `/ready` with `reason`.
   /// Requests in flight, timers and background tasks continue. Throws `application_error` in a virtual actor.

@@ -20,8 +20,8 @@ enum class missed_policy : std::uint8_t {
 };
 
 struct schedule {
-  duration delay{0};   // time until the first firing
-  duration period{0};  // time between firings, at least 1 ms; 0 fires only once
+  saturated_duration delay{};   // time until the first firing
+  saturated_duration period{};  // time between firings, at least 1 ms; 0 fires only once
   troupe::missed_policy missed = missed_policy::coalesce;
 };
 

@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 
 #include <troupe/result.hpp>
 
@@ -16,6 +18,27 @@ namespace troupe {
 
 /// A signed count of nanoseconds. Its range is 292 years, so sums of realistic timeouts cannot overflow.
 using duration = std::chrono::nanoseconds;
+
+/// A parameter that accepts the same `std::chrono` durations as `duration` does. A value outside the range of
+/// `duration`, such as the maximum of `std::chrono::hours`, becomes its maximum or minimum instead of
+/// overflowing.
+class saturated_duration {
+ public:
+  constexpr saturated_duration() = default;
+  template <class Rep, class Period>
+  requires std::is_convertible_v<std::chrono::duration<Rep, Period>, duration>
+  constexpr saturated_duration(std::chrono::duration<Rep, Period> value) {
+    constexpr auto limit =
+        std::chrono::duration_cast<std::chrono::duration<duration::rep, Period>>(duration::max()).count();
+    value_ = std::cmp_greater(value.count(), limit) ? duration::max()
+             : std::cmp_less(value.count(), -limit) ? -duration::max()
+                                                    : duration(value);
+  }
+  constexpr operator duration() const { return value_; }
+
+ private:
+  duration value_{0};
+};
 
 /// The clock type of `time_point`.
 struct monotonic {
@@ -45,7 +68,10 @@ constexpr std::uint64_t to_micros(duration value) {
   return count > 0 ? static_cast<std::uint64_t>(count) : 0;
 }
 
+/// Saturates like `saturated_duration`.
 constexpr duration from_seconds(double seconds) {
+  constexpr double limit = 9.2e9;
+  if (seconds >= limit || seconds <= -limit) return seconds > 0 ? duration::max() : -duration::max();
   return std::chrono::duration_cast<duration>(std::chrono::duration<double>(seconds));
 }
 

@@ -47,7 +47,7 @@ class [[nodiscard("nothing waits until you co_await this")]] sleep_awaiter : pub
 ///
 /// Awaiting it throws `operation_cancelled` if the request is cancelled, and `std::logic_error` outside a
 /// service.
-inline detail::sleep_awaiter sleep(duration delay) { return detail::sleep_awaiter(delay); }
+inline detail::sleep_awaiter sleep(saturated_duration delay) { return detail::sleep_awaiter(delay); }
 
 struct background_state;
 
@@ -59,10 +59,10 @@ struct timer_options {
   /// Identifies the timer in log lines.
   std::string name;
   /// The time until the first run. The default is one period.
-  std::optional<duration> first_delay;
+  std::optional<saturated_duration> first_delay;
   /// The time limit of one run, which is also the deadline of its context. The default is the period, but at
   /// least 10 s.
-  std::optional<duration> timeout;
+  std::optional<saturated_duration> timeout;
 };
 
 /// A copyable handle to a timer. Destroying it does not cancel the timer. Not thread-safe: use it only in the

@@ -95,7 +95,7 @@ class virtual_actor : public service {
   /// fails with UNAVAILABLE if the receiver's service has never used this actor's store. See
   /// framework/docs/guides/durable-messages.md.
   template <class Results>
-  void send_message(call<Results>&& message, duration delay = duration::zero()) {
+  void send_message(call<Results>&& message, saturated_duration delay = {}) {
     troupe_activation.send_message(message.unsent_.get(), delay);
   }
 
@@ -104,8 +104,9 @@ class virtual_actor : public service {
   /// store once no retry can need it. A later call with the same key starts a new actor. It throws in
   /// `on_migrate` and `on_activate`.
   void delete_actor() { troupe_activation.delete_actor(); }
-  /// Makes Troupe call `delete_actor` after `delay`, replacing any earlier expiry.
-  void set_expiry(duration delay) { troupe_activation.set_expiry(delay); }
+  /// Makes Troupe call `delete_actor` after `delay`, replacing any earlier expiry. Throws
+  /// `application_error` if `delay` is negative.
+  void set_expiry(saturated_duration delay) { troupe_activation.set_expiry(duration(delay)); }
   void cancel_expiry() { troupe_activation.set_expiry(std::nullopt); }
 
   /// For internal use.

@@ -71,10 +71,10 @@ using job_function = std::function<task<>(context&, std::uint64_t fencing_token)
 
 struct job_options {
   /// The time from the job's first start in the cluster until its first run. The default is one period.
-  std::optional<duration> first_delay;
+  std::optional<saturated_duration> first_delay;
   /// The time limit of one run, from 1 ms to 24 h, which is also the deadline of its context. The default is
   /// the period, but at least 10 s and at most 24 h.
-  std::optional<duration> timeout;
+  std::optional<saturated_duration> timeout;
 };
 
 /// Runs `work` once per `period`, on one of the nodes that call this function with the same `name` and

@@ -107,3 +107,13 @@ TEST_CASE("to_micros rounds down and clamps negative durations to zero") {
   CHECK(to_micros(2ms) == 2000);
   CHECK(to_micros(-5s) == 0);
 }
+
+TEST_CASE("a duration outside the range of nanoseconds saturates") {
+  using troupe::duration, troupe::saturated_duration;
+  CHECK(duration(saturated_duration(std::chrono::hours::max())) == duration::max());
+  CHECK(duration(saturated_duration(std::chrono::seconds::min())) == -duration::max());
+  CHECK(duration(saturated_duration(std::chrono::duration<std::uint64_t, std::nano>::max())) ==
+        duration::max());
+  CHECK(duration(saturated_duration(std::chrono::years(292))) == std::chrono::years(292));
+  CHECK(troupe::from_seconds(1e30) == duration::max());
+}

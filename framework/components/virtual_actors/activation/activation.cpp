@@ -516,6 +516,11 @@ void activation::send_message(router::outgoing_call& message, duration delay) {
 
 void activation::set_expiry(std::optional<duration> delay) {
   changes();
+  if (delay && *delay < 0s)
+    throw framework_error(
+        code::invalid_argument,
+        "the expiry of " + name() +
+            " is negative, perhaps after an overflow; to delete it now, use delete_actor()");
   storage_.stage().head.expires_at = delay ? runtime().store_time() + to_micros(*delay) : 0;
 }
 

@@ -69,7 +69,7 @@ void host_singleton_job(node& host, const std::string& name, const std::shared_p
   const schedule timing{.delay = std::max<duration>(options.first_delay.value_or(period), 0s),
                         .period = period};
   service_config config{.name = "troupe.job." + name};
-  config.actors.turn_timeout = options.timeout.value_or(std::min<duration>(default_run_timeout(period), 24h));
+  config.actors.turn_timeout = std::min<duration>(options.timeout.value_or(default_run_timeout(period)), 24h);
   // A job that keeps failing must recover without an operator, so it never becomes a dead letter.
   config.actors.max_attempts = 0;
   config.actors.max_backoff = 1min;

@@ -9,7 +9,7 @@ namespace troupe::virtual_actors {
 
 scheduled_timer scheduled_timer::starting(const schedule& timing, std::uint64_t now,
                                           std::string_view payload) {
-  const auto period = timing.period > 0s ? to_micros(std::max<duration>(timing.period, 1ms)) : 0;
+  const auto period = duration(timing.period) > 0s ? to_micros(std::max<duration>(timing.period, 1ms)) : 0;
   return {now + to_micros(timing.delay), period, timing.missed, std::string(payload)};
 }
 

@@ -5,6 +5,7 @@ troupe_add_test(popular
     durability_test.cpp
     items_test.cpp
     messages_test.cpp
+    mistakes_test.cpp
     reads_test.cpp
     room_test.cpp
     visibility_test.cpp

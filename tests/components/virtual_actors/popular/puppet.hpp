@@ -35,7 +35,9 @@ class puppet final : public PuppetService {
   using PuppetService::state_;
   using virtual_actor::delete_actor;
   using virtual_actor::send_message;
+  using virtual_actor::set_expiry;
   using virtual_actor::set_reminder;
+  using virtual_actor::set_timer;
 
   puppet(const puppet_script* script, std::string node) : host(std::move(node)), script_(*script) {}
 

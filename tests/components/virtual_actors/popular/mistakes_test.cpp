@@ -1,0 +1,47 @@
+// Tests that an ordinary mistake in a turn fails that turn, and leaves the actor's data unchanged.
+#include <chrono>
+
+#include "puppet.hpp"
+
+namespace popular {
+
+namespace {
+
+/// Checks that a turn that runs `step` fails with an error that contains `message`, and is rolled back.
+void check_rolled_back(const std::string& message, const puppet_script::mapped_type& step) {
+  simulate(1, [&](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["mistake"] = step;
+    const auto reply = cluster.stub().run("shop", "mistake", 0).result().wait();
+    sim.check(!reply && reply.error().message.find(message) != std::string::npos,
+              reply ? "the call succeeded" : reply.error().message);
+    sim.check(cluster.count_of("shop") == 0, "the turn was rolled back");
+  });
+}
+
+}  // namespace
+
+TEST_CASE("the longest delay of any unit means never") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["postpone"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      constexpr auto forever = std::chrono::hours::max();
+      self.set_expiry(forever);
+      self.set_reminder("later", {.delay = forever, .period = forever});
+      co_return self.send_message(ctx.client<Puppet>().run("shop", "receive", 0), forever);
+    };
+    cluster.script["reminder"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+      co_return void(++self.state_.edit()->tally.count);
+    };
+    cluster.run("shop", "postpone");
+    sim.wait(10s);
+    sim.check(cluster.count_of("shop") == 1, "nothing has expired, fired or arrived");
+  });
+}
+
+TEST_CASE("a negative expiry does not delete the actor") {
+  check_rolled_back("is negative",
+                    [](puppet& self, context&, std::uint64_t) -> task<> { co_return self.set_expiry(-1h); });
+}
+
+}  // namespace popular
