@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <type_traits>
 #include <vector>
@@ -55,13 +56,17 @@ class virtual_actor : public service {
   /// Runs before the actor is deactivated because it is idle or is moving to another node. It may edit state.
   /// It does not run if the node dies or loses ownership of the key, so do not rely on it.
   virtual task<> on_deactivate(context&) { co_return; }
-  /// Runs when a timer set with `set_timer` fires.
-  virtual task<> on_timer(context&, const std::string& /*name*/) { co_return; }
+  /// Runs when a timer set with `set_timer` fires. `set_timer` throws unless the actor overrides this.
+  virtual task<> on_timer(context&, const std::string& /*name*/) {
+    throw std::logic_error("the actor has a timer, but does not override on_timer()");
+  }
   /// Runs when a reminder fires. The firing's completion commits with the hook's changes, so they take effect
   /// once. If the node dies, the hook runs again on the next owner. If it throws, it runs again after a
   /// backoff. The reminder becomes a dead letter, which no longer fires, after `hosting.actors.max_attempts`
-  /// failures or once it has crashed two nodes.
-  virtual task<> on_reminder(context&, const reminder&) { co_return; }
+  /// failures or once it has crashed two nodes. `set_reminder` throws unless the actor overrides this.
+  virtual task<> on_reminder(context&, const reminder&) {
+    throw std::logic_error("the actor has a stored reminder, but does not override on_reminder()");
+  }
 
   /// For internal use. Calls the generated class's `update_old_fields`, if it has one.
   virtual void troupe_update_old_fields() {}
@@ -131,6 +136,13 @@ decltype(auto) key_as(const actor_key& key) {
     return static_cast<Key>(std::stoull(key.text));  // A negative number wraps around twice.
 }
 
+// Both are also false if the override is private.
+template <class Actor>
+concept inherits_on_timer = std::is_same_v<decltype(&Actor::on_timer), decltype(&virtual_actor::on_timer)>;
+template <class Actor>
+concept inherits_on_reminder =
+    std::is_same_v<decltype(&Actor::on_reminder), decltype(&virtual_actor::on_reminder)>;
+
 /// What the IDL declares about the data of a virtual actor service.
 struct actor_declaration {
   std::optional<capnp::StructSchema> state;
@@ -146,6 +158,7 @@ struct actor_declaration {
 struct actor_class : detail::actor_declaration {
   std::function<std::unique_ptr<virtual_actor>()> make;
   std::size_t object_bytes = 0;
+  bool has_timer_hook = true, has_reminder_hook = true;
   /// The key of an actor that its owner activates without waiting for a call, as for a singleton job. The
   /// interface's key must have the type `Text`.
   std::optional<actor_key> resident_key = std::nullopt;
@@ -163,7 +176,7 @@ struct actor_class : detail::actor_declaration {
                   "the actor needs a public constructor that takes the arguments that follow the store");
     return {Actor::troupe_declaration(),
             [... captured = std::move(arguments)] { return std::make_unique<Actor>(captured...); },
-            sizeof(Actor)};
+            sizeof(Actor), !detail::inherits_on_timer<Actor>, !detail::inherits_on_reminder<Actor>};
   }
 };
 

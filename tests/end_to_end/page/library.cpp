@@ -31,6 +31,7 @@ class shelf final : public library::ShelfService {
 
 class book final : public library::BookService {
  public:
+  troupe::task<> on_reminder(troupe::context&, const troupe::reminder&) override { co_return; }
   troupe::task<> borrow(troupe::context&, std::string reader) override {
     state_.edit()->reader = reader;
     set_reminder(reader, {.delay = 1h});

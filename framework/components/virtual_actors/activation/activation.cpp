@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <stdexcept>
 #include <utility>
 
 #include <troupe/detail/api/exception_message.hpp>
@@ -470,6 +471,8 @@ void activation::end_turn() {
 
 void activation::set_timer(std::string_view name, std::optional<schedule> timing) {
   require_turn("set a timer");
+  if (timing && !runtime().actors.has_timer_hook)
+    throw std::logic_error("set_timer() would have no effect; override on_timer() in " + runtime().service);
   auto& timers = cold_fields().timers;
   if (timing)
     timers[std::string(name)] = scheduled_timer::starting(*timing, timer_clock());
@@ -480,6 +483,9 @@ void activation::set_timer(std::string_view name, std::optional<schedule> timing
 void activation::set_reminder(std::string_view name, std::optional<schedule> timing,
                               std::string_view payload) {
   auto& if_absent = changes().reminders_if_absent;
+  if (timing && !runtime().actors.has_reminder_hook)
+    throw std::logic_error("set_reminder() would have no effect; override on_reminder() in " +
+                           runtime().service);
   if (name.size() > max_reminder_name_bytes || payload.size() > max_value_bytes)
     throw framework_error(code::invalid_argument,
                           "the name of a reminder can have " + std::to_string(max_reminder_name_bytes) +

@@ -44,4 +44,27 @@ TEST_CASE("a negative expiry does not delete the actor") {
                     [](puppet& self, context&, std::uint64_t) -> task<> { co_return self.set_expiry(-1h); });
 }
 
+TEST_CASE("a timer needs on_timer") {
+  check_rolled_back("override on_timer()", [](puppet& self, context&, std::uint64_t) -> task<> {
+    co_return self.set_timer("flush", {.delay = 1s});
+  });
+}
+
+TEST_CASE("a reminder needs on_reminder") {
+  struct forgetful final : PuppetService {
+    task<Tally> run(context&, std::string, std::uint64_t) override {
+      set_reminder("expire", {.delay = 1s});
+      co_return {};
+    }
+  };
+  simulate(1, [](simulation& sim) {
+    sim.add("node", 1,
+            [store = store_of(sim)](troupe::node& node) { troupe::host_virtual<forgetful>(node, store); });
+    sim.wait(1s);
+    const auto reply = sim.client<Puppet>().run("shop", "", 0).result().wait();
+    sim.check(!reply && reply.error().message.find("override on_reminder()") != std::string::npos,
+              "it fails");
+  });
+}
+
 }  // namespace popular
