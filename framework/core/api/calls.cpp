@@ -28,6 +28,10 @@ call_record& unsent_call::get() const {
   return *call;
 }
 
+void unsent_call::report_if_dropped() const noexcept {
+  if (call.use_count() == 1 && call->started == time_point{}) report_dropped_work("a call");
+}
+
 // NOLINTBEGIN(readability-make-member-function-const): the setters change the call that this object owns
 void unsent_call::set_timeout(duration limit) { get().spec.traits.timeout = limit; }
 void unsent_call::set_node(node_id node) { get().spec.pinned_node = node; }

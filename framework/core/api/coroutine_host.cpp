@@ -122,6 +122,8 @@ void coroutine_host::reap(time_point began, time_point now) {
   if (finished_.empty() && !pending_restart_) return;
   for (const auto record : finished_) {
     if (const auto exception = record->body.failure()) fail_with_exception(record->ctx, exception);
+    if (const auto mistake = detail::context_access::find_dropped_work(record->ctx))
+      fail_with_exception(record->ctx, mistake);
     detail::context_access::request(record->ctx).complete(std::exchange(began, now), now);
     in_flight_.erase(record);
   }

@@ -106,6 +106,7 @@ task<> coroutine_host::chain::run_target() {
   try {
     co_await instance.dispatch(ctx_, method.interface_id, method.ordinal, request.head.params,
                                request.response.results());
+    detail::context_access::throw_if_work_was_dropped(ctx_);
   } catch (...) {
     owner_.fail_with_exception(ctx_, std::current_exception());
   }

@@ -27,6 +27,7 @@ task<> service_hooks::run_start_hook(context& ctx) {
   if (options_.has_start_hook) co_await sleep(0s);
   try {
     co_await run_within(options_.timeout, service_.on_start(ctx), "the hook", "hosting.start_timeout");
+    detail::context_access::throw_if_work_was_dropped(ctx);
   } catch (...) {
     if (ctx.cancelled()) throw;  // The node is stopping, so there is nothing to restart.
     throw restart_service("on_start() " + describe_current_exception());

@@ -156,7 +156,8 @@ class [[nodiscard("a call is not sent until you use wait() or co_await")]] outco
 };
 
 /// A call that has not been sent yet. `wait`, `then`, `start` or `co_await` sends it. A call can be sent only
-/// once; afterwards every member of it and of its copies throws `std::logic_error`. Not thread-safe.
+/// once; afterwards every member of it and of its copies throws `std::logic_error`. A handler that destroys
+/// it unsent fails; see `discard`. Not thread-safe.
 ///
 /// The value of a call is a `T`. With a zero-copy stub, it is the successful `response`, which owns the
 /// memory of the `Reader`. The value of a streaming call is the open stream.

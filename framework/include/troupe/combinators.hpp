@@ -51,6 +51,18 @@ using await_result = typename decltype(result_of_awaiting<T>())::type;
 template <class T>
 using await_value = std::conditional_t<std::is_void_v<await_result<T>>, std::monostate, await_result<T>>;
 
+/// A `result` or a `response`.
+template <class T>
+concept is_outcome = requires(const T& outcome) {
+  static_cast<bool>(outcome);
+  outcome.error().code;
+};
+
+template <class... T>
+inline constexpr bool holds_outcomes<std::tuple<T...>> = (is_outcome<T> || ...);
+template <class T>
+inline constexpr bool holds_outcomes<std::vector<T>> = is_outcome<T>;
+
 /// Like `std::ranges::range_value_t`, whose header is slow to compile.
 template <class Range>
 using element_of = std::remove_cvref_t<decltype(*std::begin(std::declval<Range&>()))>;

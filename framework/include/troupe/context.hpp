@@ -267,6 +267,7 @@ class context {
   /// The waits and calls that a cancellation ends. Owned by the request or by `background_`, and null until
   /// it is needed.
   mutable cancellation_scope* cancellation_scope_ = nullptr;
+  mutable const char* dropped_work_ = nullptr;  // the first work that was destroyed before it had started
 };
 
 /// Gives framework code access to the private members of a `context`. Not part of the public API.
@@ -295,6 +296,18 @@ struct detail::context_access {
   }
   /// Returns the request's result stream, creating it on first use. Call it only from the service's actor.
   static const std::shared_ptr<detail::handler_stream>& stream(context& ctx);
+
+  static void record_dropped_work(const context& ctx, const char* work);
+  /// Returns a `std::logic_error` if work was dropped and the request has not failed anyway, or else null.
+  static std::exception_ptr find_dropped_work(const context& ctx) {
+    return ctx.dropped_work_ != nullptr ? dropped_work_error(ctx) : nullptr;
+  }
+  static void throw_if_work_was_dropped(const context& ctx) {
+    if (const auto failure = find_dropped_work(ctx)) std::rethrow_exception(failure);
+  }
+
+ private:
+  static std::exception_ptr dropped_work_error(const context& ctx);
 };
 
 }  // namespace troupe

@@ -16,6 +16,7 @@
 #include <exception>
 #include <optional>
 #include <stdexcept>
+#include <type_traits>
 #include <utility>
 
 #include <troupe/detail/pool_allocator.hpp>
@@ -24,17 +25,18 @@
 #error "GCC 12 miscompiles coroutines. Use GCC 13 or Clang 19; on Debian 12, run: sudo apt install clang-19"
 #endif
 
-// Make a missing return a compile error. A handler without `co_return` or `co_await` is not a coroutine and
-// never returns its task, which is undefined behavior that compilers only warn about. The pragma also applies
-// to the rest of any file that includes this header.
+// Two mistakes are compile errors, also in the rest of any file that includes this header. A handler without
+// `co_return` or `co_await` is not a coroutine and never returns its task, which is undefined behavior. A
+// task or call whose result is ignored never starts.
 #pragma GCC diagnostic error "-Wreturn-type"
+#pragma GCC diagnostic error "-Wunused-result"
 
 namespace troupe {
 
 class context;
 
 template <class T = void>
-class [[nodiscard]] task;
+class [[nodiscard("a task does not start until you co_await it")]] task;
 
 namespace detail {
 
@@ -51,6 +53,22 @@ class handler_scope {
  private:
   const context* previous_;
 };
+
+/// Makes the running handler fail, because `work`, such as "a task", is being destroyed and has never
+/// started. Does nothing outside a handler, in a `discard_scope`, or while an exception is propagating.
+void report_dropped_work(const char* work) noexcept;
+
+/// The scope in which work that has not started is destroyed on purpose.
+class discard_scope {
+ public:
+  discard_scope() noexcept;
+  discard_scope(const discard_scope&) = delete;
+  ~discard_scope();
+};
+
+/// True for a result that holds the outcomes of several operations, whose failures must not go unnoticed.
+template <class T>
+inline constexpr bool holds_outcomes = false;
 
 class task_promise_base : public pool_allocated {
  public:
@@ -86,6 +104,10 @@ class task_promise_base : public pool_allocated {
     cancellation_ = cancellation;
   }
   std::exception_ptr failure() const { return failure_; }
+  /// Destroys `frame`, which this promise belongs to. Only a task that has succeeded can have forgotten work.
+  void destroy(std::coroutine_handle<> frame) const {
+    frame.done() && !failure_ ? frame.destroy() : destroy_unfinished(frame);
+  }
   /// Marks the task as started. Returns false if it had already been started.
   bool mark_started() { return !std::exchange(started_, true); }
 
@@ -95,6 +117,8 @@ class task_promise_base : public pool_allocated {
   }
 
  private:
+  void destroy_unfinished(std::coroutine_handle<> frame) const;
+
   std::coroutine_handle<> continuation_;
   void (*on_done_)(void*) = nullptr;
   void* on_done_argument_ = nullptr;
@@ -167,26 +191,27 @@ class task_promise<void> final : public task_promise_base {
 
 }  // namespace detail
 
-/// A move-only coroutine that produces a `T`. It can be awaited once.
+/// A move-only coroutine that produces a `T`. It can be awaited once. A handler that destroys a task without
+/// having started it fails; see `discard`.
 template <class T>
-class [[nodiscard]] task {
+class [[nodiscard("a task does not start until you co_await it")]] task {
  public:
   using promise_type = detail::task_promise<T>;
 
   task() = default;
   explicit task(std::coroutine_handle<promise_type> frame) : frame_(frame) {}
-  task(task&& other) noexcept : frame_(std::exchange(other.frame_, nullptr)) {}
+  task(task && other) noexcept : frame_(std::exchange(other.frame_, nullptr)) {}
   task& operator=(task&& other) noexcept {
     std::swap(frame_, other.frame_);
     return *this;
   }
   ~task() {
-    if (frame_) frame_.destroy();
+    if (frame_) frame_.promise().destroy(frame_);
   }
 
   /// Runs the task and yields its result. Throws `std::logic_error` if the task is empty, was moved from, or
   /// was already started.
-  auto operator co_await() && {
+  auto operator co_await()&& {
     struct awaiter {
       bool await_ready() const noexcept { return false; }
       /// Calls `resume` instead of using symmetric transfer. Without optimization, g++ does not make the
@@ -199,7 +224,10 @@ class [[nodiscard]] task {
         frame.promise().set_continuation(caller.handle);
         return true;
       }
-      T await_resume() { return owned.frame_.promise().take(); }
+      T await_resume() requires(!detail::holds_outcomes<T>) { return owned.frame_.promise().take(); }
+      [[nodiscard("the outcomes may be failures")]] T await_resume() requires(detail::holds_outcomes<T>) {
+        return owned.frame_.promise().take();
+      }
 
       explicit awaiter(task&& awaited) : owned(std::move(awaited)) {}
       task owned;  // destroyed with the awaiting coroutine, so that it cannot resume a destroyed one
@@ -236,6 +264,14 @@ class [[nodiscard]] task {
 
   std::coroutine_handle<promise_type> frame_;
 };
+
+/// Destroys a task, a call or a container of them that you have decided not to start. A handler that destroys
+/// one in any other way fails with INTERNAL, because that is usually a missing `co_await`.
+template <class Work>
+requires(!std::is_lvalue_reference_v<Work>) void discard(Work&& work) {
+  const detail::discard_scope scope;
+  [[maybe_unused]] const Work discarded = std::forward<Work>(work);
+}
 
 namespace detail {
 

@@ -101,7 +101,9 @@ class virtual_actor : public service {
   /// framework/docs/guides/durable-messages.md.
   template <class Results>
   void send_message(call<Results>&& message, saturated_duration delay = {}) {
-    troupe_activation.send_message(message.unsent_.get(), delay);
+    const detail::discard_scope stored_instead_of_sent;
+    const auto unsent = std::move(message.unsent_);
+    troupe_activation.send_message(unsent.get(), delay);
   }
 
   /// Deletes the actor's state, collections, reminders and dead letters, and deactivates the actor without

@@ -109,6 +109,7 @@ auto when_quorum(std::size_t required, std::vector<call<Results, Response>> call
     }
     quorum_responses<Response> await_resume() {
       this->await_state_->value.pending.clear();
+      discard(std::move(calls_));  // the quorum may have been decided before all were sent
       return std::move(this->await_state_->value.responses);
     }
 

@@ -125,6 +125,45 @@ TEST_CASE_FIXTURE(misuse_fixture,
   });
 }
 
+TEST_CASE_FIXTURE(misuse_fixture, "a task or call that is never started fails the handler") {
+  check_fails("a task was destroyed without", [](context&, misuse_fixture&) -> task<> {
+    (void)do_nothing();
+    co_await sleep(1ms);
+  });
+  check_fails("a call was destroyed without", [](context& ctx, misuse_fixture& test) -> task<> {
+    const auto forgotten = test.aide.about(ctx, 0);
+    co_return;
+  });
+  check_fails("a call was destroyed without", [](context& ctx, misuse_fixture& test) -> task<> {
+    const auto forgotten = test.aide.about(ctx, 0).result();
+    co_return;
+  });
+}
+
+TEST_CASE_FIXTURE(misuse_fixture, "work that is discarded or abandoned or unwound is no mistake") {
+  CHECK(run([](context& ctx, misuse_fixture& test) -> task<> {
+    discard(do_nothing());
+    discard(std::vector(2, test.aide.about(ctx, 0)));
+    (void)co_await when_any(do_nothing(), test.aide.about(ctx, 0), do_nothing());
+    (void)co_await when_quorum(2, std::vector(1, test.aide.about(ctx, 0))).result();
+    const auto wait_first = [](task<> later) -> task<> {
+      co_await sleep(1h);
+      co_await std::move(later);
+    };
+    (void)co_await with_timeout(1ms, wait_first(do_nothing())).result();
+    try {
+      const auto unused = do_nothing();
+      throw std::runtime_error("a reason to stop early");
+    } catch (const std::runtime_error&) {
+    }
+  }));
+  const auto refused = run([](context& ctx, misuse_fixture& test) -> task<> {
+    const auto unused = test.aide.about(ctx, 0);
+    co_return ctx.fail(code::not_found, "a reason to stop early");
+  });
+  CHECK(refused.error().code == code::not_found);
+}
+
 TEST_CASE_FIXTURE(misuse_fixture, "using a call or task or oneshot twice fails the handler") {
   check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
     auto call = test.aide.about(ctx, 0);

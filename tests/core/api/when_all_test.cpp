@@ -255,7 +255,7 @@ TEST_CASE("a handler cannot ignore the failure of a call, also inside a combinat
   using handler_function = task<> (*)(fake_actor&);
   for (const auto run : std::initializer_list<handler_function>{
            [](fake_actor& actor) -> task<> { co_await actor.make_call(); },
-           [](fake_actor& actor) -> task<> { co_await when_all(actor.make_calls(2)); },
+           [](fake_actor& actor) -> task<> { (void)co_await when_all(actor.make_calls(2)); },
            [](fake_actor& actor) -> task<> { co_await when_any(actor.make_call(), actor.make_call()); },
            [](fake_actor& actor) -> task<> { co_await when_quorum(2, actor.make_calls(2)); },
            [](fake_actor& actor) -> task<> { co_await uninterruptible(actor.make_call()); }}) {

@@ -105,6 +105,7 @@ activation::activation(const runtime_context& runtime, actor_key key, sharding::
 activation::~activation() {
   // Destroy the spawned tasks first, because they refer to the user's object. Destroy the object next,
   // because it refers to the other members.
+  const detail::discard_scope scope;
   if (cold_) cold_->spawned.clear();
   object_.reset();
 }
@@ -170,6 +171,7 @@ task<> activation::run_hook(const char* subject, task_function hook, std::string
   KJ_DEFER(if (detail::handler_scope::current == ctx.get()) detail::handler_scope::current = outer);
   const auto first = co_await when_any(hook(*ctx), wait_for_deadline(hook_state));
   if (first.index() == 1) throw time_limit_error(limit, subject, "hosting.actors.turn_timeout");
+  detail::context_access::throw_if_work_was_dropped(*ctx);
   clear_suspect(storage_, hook_state.name);
 }
 
@@ -386,6 +388,8 @@ void activation::roll_back() {
 // --- Commits -------------------------------------------------------------------------------------------
 
 task<> activation::commit() {
+  if (const auto* const running = detail::handler_scope::current)
+    detail::context_access::throw_if_work_was_dropped(*running);
   ++changes().items.revision;
   if (call_ != nullptr) co_await record_call(storage_, {*call_, call_outcome::PARTIAL});
   co_await resolve_changes();

@@ -182,6 +182,7 @@ task<> run_handler_once(activation& actor, context& ctx, const method_descriptor
     if (!must_run) co_return;
     const auto of_interceptors = metadata_since({}, request.response);
     co_await run_handler(actor, ctx, method);
+    detail::context_access::throw_if_work_was_dropped(ctx);
     if (!request.response.failed()) {
       co_await actor.complete_call(request.response.results().asReader(),
                                    metadata_since(of_interceptors, request.response));

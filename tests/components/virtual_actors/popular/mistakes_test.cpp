@@ -67,4 +67,32 @@ TEST_CASE("a reminder needs on_reminder") {
   });
 }
 
+TEST_CASE("a turn that never sends its call commits nothing") {
+  check_rolled_back("a call was destroyed without", [](puppet&, context& ctx, std::uint64_t) -> task<> {
+    const auto payment = ctx.client<Puppet>().run(ctx, "bank", "charge", 0);
+    co_return;
+  });
+  check_rolled_back("a call was destroyed without", [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+    (void)ctx.client<Puppet>().run(ctx, "bank", "charge", 0);
+    co_await self.state_.commit();
+  });
+}
+
+TEST_CASE("a reminder that never sends its call commits nothing") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["remind"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+      co_return self.set_reminder("soon", {.delay = 1s});
+    };
+    cluster.script["reminder"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      const auto payment = ctx.client<Puppet>().run(ctx, "bank", "charge", 0);
+      co_return void(++self.state_.edit()->tally.count);
+    };
+    cluster.run("shop", "remind");
+    sim.wait(3s);
+    sim.check(cluster.count_of("shop") == 1 && cluster.has_logged("a call was destroyed without"),
+              "it failed");
+  });
+}
+
 }  // namespace popular

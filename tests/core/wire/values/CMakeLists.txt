@@ -46,3 +46,7 @@ else()
 endif()
 
 add_compiler_test(warnings ${compiler} -Wall -Wextra -Wshadow -Wconversion -Werror -fsyntax-only warnings.cpp)
+# GCC does not check the result of a co_await.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  add_compiler_test(mistakes "${inputs}/check_mistakes.sh" ${compiler})
+endif()

@@ -103,6 +103,19 @@ class finished_call {
 /// A call that has not been sent. `call` documents the functions. Each throws `std::logic_error` if this
 /// object was moved from, or if it or a copy has been sent.
 struct unsent_call {
+  unsent_call(call_ptr created, channel_ptr destination)
+      : call(std::move(created)), channel(std::move(destination)) {}
+  unsent_call(const unsent_call&) = default;
+  unsent_call(unsent_call&&) noexcept = default;
+  unsent_call& operator=(unsent_call other) noexcept {
+    call.swap(other.call);
+    channel.swap(other.channel);
+    return *this;
+  }
+  ~unsent_call() {
+    if (call) report_if_dropped();
+  }
+
   void set_timeout(duration limit);
   void set_node(node_id node);
   void set_broadcast();
@@ -121,6 +134,9 @@ struct unsent_call {
 
   call_ptr call;
   channel_ptr channel;
+
+ private:
+  void report_if_dropped() const noexcept;
 };
 
 /// Sends a call, and suspends the awaiting coroutine until it has finished.

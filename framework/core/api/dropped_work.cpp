@@ -1,0 +1,55 @@
+// Notices tasks and calls that a handler destroys without having started them.
+#include <exception>
+#include <stdexcept>
+#include <string>
+
+#include <troupe/context.hpp>
+
+#include "api/background_tasks.hpp"
+#include "api/handler_host.hpp"
+#include "server/incoming_request.hpp"
+
+namespace troupe::detail {
+
+namespace {
+
+constinit thread_local int open_discard_scopes = 0;
+
+std::string describe_drop(const char* work) {
+  return std::string(work) +
+         " was destroyed without having been started; co_await it, or pass it to troupe::discard()";
+}
+
+}  // namespace
+
+discard_scope::discard_scope() noexcept { ++open_discard_scopes; }
+discard_scope::~discard_scope() { --open_discard_scopes; }
+
+void task_promise_base::destroy_unfinished(std::coroutine_handle<> frame) const {
+  if (!started_) report_dropped_work("a task");
+  const discard_scope scope;
+  frame.destroy();
+}
+
+void report_dropped_work(const char* work) noexcept {
+  const auto* const running = handler_scope::current;
+  if (running != nullptr && open_discard_scopes == 0 && std::uncaught_exceptions() == 0)
+    context_access::record_dropped_work(*running, work);
+}
+
+void context_access::record_dropped_work(const context& ctx, const char* work) {
+  if (ctx.dropped_work_ != nullptr || (ctx.request_ && ctx.request_->response.failed())) return;
+  ctx.dropped_work_ = work;
+  // A background task or a stream may never end.
+  if (!ctx.request_)
+    ctx.host_.log().error("{}: {}", ctx.background_->name, describe_drop(work));
+  else if (ctx.stream_)
+    ctx.host_.log().error("{}: {}", ctx.host_.label_of(*ctx.request_).method, describe_drop(work));
+}
+
+std::exception_ptr context_access::dropped_work_error(const context& ctx) {
+  if (ctx.request_ && ctx.request_->response.failed()) return nullptr;
+  return std::make_exception_ptr(std::logic_error(describe_drop(ctx.dropped_work_)));
+}
+
+}  // namespace troupe::detail
