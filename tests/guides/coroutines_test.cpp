@@ -45,9 +45,10 @@ class kitchen_service final : public KitchenService {
   }
 
   troupe::task<unsigned> cookAll(troupe::context&, std::vector<std::string> dishes) override {
-    std::vector<troupe::task<unsigned>> tasks;
-    for (const auto& dish : dishes) tasks.push_back(cook(dish));
-    const std::vector<unsigned> minutes = co_await troupe::when_all(std::move(tasks));
+    const auto prepare = [&](const std::string& dish) -> troupe::task<unsigned> {
+      co_return co_await cook(dish);
+    };
+    const std::vector<unsigned> minutes = co_await troupe::when_all(dishes, prepare);
     co_return std::accumulate(minutes.begin(), minutes.end(), 0u);
   }
 

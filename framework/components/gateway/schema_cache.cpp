@@ -155,9 +155,8 @@ task<bool> schema_cache::is_exposed(std::string service) {
 
 task<std::vector<service_ptr>> schema_cache::find_all() {
   const auto report = co_await http::inspect_membership(node_);
-  std::vector<task<service_result>> lookups;
-  for (const auto& name : monitoring::live_service_names(report.members)) lookups.push_back(find_any(name));
-  const auto outcomes = co_await when_all(std::move(lookups));
+  const auto outcomes = co_await when_all(monitoring::live_service_names(report.members),
+                                          [this](const std::string& name) { return find_any(name); });
   std::vector<service_ptr> schemas;
   for (const auto& outcome : outcomes)
     if (has_exposed_methods(outcome)) schemas.push_back(*outcome);

@@ -90,13 +90,62 @@ task<await_result<T>> as_task(T&& operation) {
     return await_in_task<T>(std::forward<T>(operation));
 }
 
+template <class T>
+inline constexpr bool is_task = false;
+template <class T>
+inline constexpr bool is_task<task<T>> = true;
+template <class T>
+inline constexpr bool is_task<fallible<task<T>>> = true;
+
 /// Wraps each element of `operations` in a task. The elements are moved from.
 template <class Range>
 auto as_tasks(Range&& operations) {
   static_assert(!std::is_lvalue_reference_v<Range>, "pass the range with std::move()");
+  static_assert(
+      !is_task<element_of<Range>>,
+      "a stored task starts after its arguments and captures may have been destroyed; pass the "
+      "elements and a function instead, as in when_all(seats, [&](const auto& seat) -> task<> { ... })");
   std::vector<task<await_result<element_of<Range>>>> tasks;
   for (auto&& operation : operations) tasks.push_back(as_task(std::move(operation)));
   return tasks;
+}
+
+template <class Function, class Element>
+using mapped_type = std::invoke_result_t<Function&, const Element&>;
+
+/// A function that makes an awaitable of each element of a range.
+template <class Function, class Range>
+concept awaitable_mapping = awaitable<mapped_type<Function, element_of<Range>>>;
+
+/// A temporary to which `element` is converted lives as long as the statement, and so until the task has
+/// ended.
+template <class Function, class Element>
+task<await_result<mapped_type<Function, Element>>> await_mapped(Function& function, Element element) {
+  co_return co_await function(std::as_const(element));
+}
+
+/// Calls `function` for each element, and awaits `combine` of the resulting tasks. The frame owns the
+/// elements and the function's captures until those tasks have ended.
+template <class Element, class Function, class Combine,
+          class Tasks = std::vector<task<await_result<mapped_type<Function, Element>>>>>
+std::invoke_result_t<Combine, Tasks> combine_each(std::vector<Element> elements, Function function,
+                                                  Combine combine) {
+  Tasks tasks;
+  tasks.reserve(elements.size());
+  for (auto&& element : elements) tasks.push_back(await_mapped(function, Element(std::move(element))));
+  co_return co_await combine(std::move(tasks));
+}
+
+/// Copies or moves the elements of `range`.
+template <class Range>
+std::vector<element_of<Range>> to_vector(Range&& range) {
+  if constexpr (std::is_same_v<std::remove_cvref_t<Range>, std::vector<element_of<Range>>>) {
+    return std::forward<Range>(range);
+  } else {
+    std::vector<element_of<Range>> elements;
+    for (auto&& element : range) elements.push_back(std::forward<decltype(element)>(element));
+    return elements;
+  }
 }
 
 /// Returns the value of a finished task, or rethrows its exception.
@@ -186,8 +235,23 @@ auto when_all(Operations&&... operations) {
   return detail::join_all(detail::as_task(std::forward<Operations>(operations))...);
 }
 
-/// An overload for a range, such as a vector or a view. The task yields a vector of the results in the same
-/// order, or nothing if the operations have no result.
+/// Returns a task that runs `function` for all `elements` concurrently. It yields a vector of the results in
+/// the same order, or nothing if they have none. It owns copies of the elements, which are const, and of
+/// `function`.
+///
+///     const auto prices = co_await when_all(seats, [&](const std::string& seat) -> task<int> {
+///       co_return co_await price_of(ctx, "row " + seat);
+///     });
+///
+/// `function` returns a call, or is a coroutine as above, which keeps the temporaries of its statements
+/// alive.
+template <class Range, detail::awaitable_mapping<Range> Function>
+auto when_all(Range&& elements, Function function) {
+  return detail::combine_each(detail::to_vector(std::forward<Range>(elements)), std::move(function),
+                              [](auto tasks) { return detail::join_range(std::move(tasks)); });
+}
+
+/// An overload for a range of calls, which own their arguments. A range of tasks does not compile.
 template <detail::awaitable_range Range>
 auto when_all(Range&& operations) {
   return detail::join_range(detail::as_tasks(std::forward<Range>(operations)));
@@ -258,8 +322,15 @@ auto when_any(Operations&&... operations) {
   return detail::race(detail::as_task(std::forward<Operations>(operations))...);
 }
 
-/// An overload for a range, such as a vector or a view. The task yields a `when_any_result`, and throws
-/// `std::invalid_argument` if the range is empty.
+/// Like `when_all(elements, function)`, but the task yields a `when_any_result`. It throws
+/// `std::invalid_argument` if there are no elements.
+template <class Range, detail::awaitable_mapping<Range> Function>
+auto when_any(Range&& elements, Function function) {
+  return detail::combine_each(detail::to_vector(std::forward<Range>(elements)), std::move(function),
+                              [](auto tasks) { return detail::race_range(std::move(tasks)); });
+}
+
+/// An overload for a range of calls, which own their arguments. A range of tasks does not compile.
 template <detail::awaitable_range Range>
 auto when_any(Range&& operations) {
   return detail::race_range(detail::as_tasks(std::forward<Range>(operations)));

@@ -293,8 +293,22 @@ TEST_CASE("when_all waits for all operations before it rethrows the first except
       caught = failure.what();
     }
     test.sim->check(caught == "first" && test.finished_calls == 1, "argument order decides");
-    std::vector<task<>> none;
-    co_await when_all(std::move(none));
+    co_await when_all(std::vector<int>(), [](int) { return wait_forever(); });
+  }));
+}
+
+TEST_CASE("when_all owns the elements and the captures of its function") {
+  CHECK(succeeds([](context&, scenario& test) -> task<> {
+    const auto prepare = [] {
+      const std::vector<std::string> seats{std::string(40, 'a'), std::string(50, 'b')};
+      return when_all(seats, [row = std::string(30, 'r')](const std::string& seat) -> task<std::string> {
+        co_await sleep(1ms);
+        co_return row + seat;
+      });
+    };
+    const auto names = co_await prepare();
+    test.sim->check(names.size() == 2 && names[1] == std::string(30, 'r') + std::string(50, 'b'),
+                    "all is intact");
   }));
 }
 
@@ -304,9 +318,8 @@ TEST_CASE("when_any over a range yields the first to finish and destroys the oth
     const auto hold = [](std::shared_ptr<int>, duration delay, int value) -> task<int> {
       co_return co_await value_after(delay, value);
     };
-    std::vector<task<int>> entrants;
-    for (const int value : {30, 10, 20}) entrants.push_back(hold(alive, value * 1ms, value));
-    const auto first = co_await when_any(std::move(entrants));
+    const std::vector values{30, 10, 20};
+    const auto first = co_await when_any(values, [&](int value) { return hold(alive, value * 1ms, value); });
     test.sim->check(first.index == 1 && first.value == 10, "the fastest wins");
     test.sim->check(alive.use_count() == 1, "the others are gone");
   }));
@@ -328,8 +341,8 @@ TEST_CASE("a channel item that was meant for an abandoned receiver goes to the n
 TEST_CASE("waiting senders are served in order, and closing wakes them") {
   CHECK(succeeds([](context&, scenario& test) -> task<> {
     const async_channel<std::unique_ptr<int>> channel(1);
-    std::vector<task<bool>> sends;
-    for (int i = 0; i < 5; ++i) sends.push_back(channel.send(std::make_unique<int>(i)));
+    auto sends =
+        when_all(std::vector{0, 1, 2, 3, 4}, [&](int i) { return channel.send(std::make_unique<int>(i)); });
     const auto receive_three = [&]() -> task<std::vector<int>> {
       std::vector<int> received;
       for (int i = 0; i < 3; ++i) {
@@ -339,7 +352,7 @@ TEST_CASE("waiting senders are served in order, and closing wakes them") {
       channel.close();
       co_return received;
     };
-    const auto [accepted, received] = co_await when_all(when_all(std::move(sends)), receive_three());
+    const auto [accepted, received] = co_await when_all(std::move(sends), receive_three());
     test.sim->check(received == std::vector{0, 1, 2}, "the order is kept");
     test.sim->check(accepted == std::vector{true, true, true, false, false}, "the other sends fail");
   }));

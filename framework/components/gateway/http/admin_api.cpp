@@ -85,10 +85,9 @@ task<> query_all_members(http::client_request& request, const call_spec& spec,
   capnp::MallocMessageBuilder message;
   const auto params = message.initRoot<capnp::DynamicStruct>(spec.codec->method().params);
   succeed_or_fail(spec.codec->decode_params(*spec.params, params));
-  std::vector<task<std::string>> queries;
-  for (const auto& member : members)
-    queries.push_back(query_member(request, spec, params.asReader(), member));
-  const auto entries = co_await when_all(std::move(queries));
+  const auto entries = co_await when_all(members, [&](const auto& member) -> task<std::string> {
+    co_return co_await query_member(request, spec, params.asReader(), member);
+  });
   auto json = "{" + strings::join(entries, ",\n") + "}";
   co_await request.compress_and_send({200, std::move(json)});
 }

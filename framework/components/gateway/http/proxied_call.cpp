@@ -258,7 +258,7 @@ task<> proxied_call::run_stream() {
   if (client_deadline() != never)
     tasks.push_back(fail_at(client_deadline(), code::deadline_exceeded, "the call timed out"));
   tasks.push_back(open_and_forward_streams());
-  (void)co_await when_any(std::move(tasks));
+  (void)co_await detail::race_range(std::move(tasks));
 }
 
 task<> proxied_call::send_keepalives() {

@@ -86,12 +86,10 @@ task<result<void>> store_catalog::read_id() {
 
 task<result<void>> store_catalog::prove_shared_store() {
   const auto writers = proof_.heartbeats_to_read(leases_.current_directory(), leases_.membership());
-  std::vector<storage::row> queries;
-  for (const auto& writer : writers)
-    queries.push_back(heartbeat_row(runtime_.service, writer.heartbeat_slot));
-  std::vector<task<result<storage::row>>> reads;
-  for (auto& query : queries) reads.push_back(runtime_.load(query));
-  const auto rows = co_await when_all(std::move(reads));
+  const auto rows = co_await when_all(writers, [this](const auto& writer) -> task<result<storage::row>> {
+    auto query = heartbeat_row(runtime_.service, writer.heartbeat_slot);
+    co_return co_await runtime_.load(query);
+  });
   for (std::size_t i = 0; i < rows.size(); ++i) {
     if (!rows[i]) co_return rows[i].error();
     proof_.observe_heartbeat(writers[i], rows[i]->version, runtime_.now());
