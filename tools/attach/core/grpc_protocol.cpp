@@ -81,6 +81,8 @@ call_result result_of(const http::client_stream& stream) {
   if (ending == state::unprocessed)
     return {{code::unavailable, "the gRPC server has not accepted the call: " + stream.reason},
             outcome::rejected};
+  if (ending == state::oversized)
+    return {{code::resource_exhausted, stream.reason + "; make the gRPC server send less metadata"}};
   if (text.empty() && stream.status != 0 && !is_grpc_response(stream))
     return {{code_of_http_status(stream.status),
              "the server's response is not gRPC: it has the HTTP status " + std::to_string(stream.status) +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <limits>
 #include <utility>
 
 namespace troupe::http {
@@ -12,6 +13,24 @@ namespace {
 constexpr std::size_t max_replay_bytes = 64u << 10;
 /// The limit on a block of headers in either direction. It is a little below that of nghttp2.
 constexpr std::uint32_t max_client_header_bytes = 60u << 10;
+static_assert(header_limiter::replacement_bytes > max_client_header_bytes);
+constexpr std::size_t max_status_message_bytes = 4096;
+
+/// Turns off nghttp2's limit on the frames of a header block, which would end the connection. This is a
+/// template because not every version of nghttp2 has the limit.
+template <class Options>
+void allow_long_header_blocks(Options* options) {
+  constexpr auto unlimited = std::numeric_limits<std::size_t>::max();
+  if constexpr (requires { nghttp2_option_set_max_continuations(options, unlimited); })
+    nghttp2_option_set_max_continuations(options, unlimited);
+}
+
+/// Does not cut inside an escape such as "%20".
+std::string_view shorten_status_message(std::string_view message) {
+  if (message.size() <= max_status_message_bytes) return message;
+  return message.substr(0,
+                        std::min(max_status_message_bytes, message.find('%', max_status_message_bytes - 2)));
+}
 
 }  // namespace
 
@@ -52,8 +71,9 @@ void client_stream::cancel(std::string_view cause) {
 
 // --- The session ---------------------------------------------------------------------------------------
 
-void http2_client_session::configure(nghttp2_session_callbacks* callbacks, nghttp2_option*) {
+void http2_client_session::configure(nghttp2_session_callbacks* callbacks, nghttp2_option* options) {
   using self = http2_client_session;
+  allow_long_header_blocks(options);
   nghttp2_session_callbacks_set_on_header_callback(callbacks, callback<&self::on_header>);
   // The reader validates the headers that it uses. gRPC's status message may end with a space, for example.
   nghttp2_session_callbacks_set_on_invalid_header_callback(callbacks, callback<&self::on_header>);
@@ -154,7 +174,9 @@ int http2_client_session::on_frame_sent(const nghttp2_frame* frame) {
 
 // --- Input ---------------------------------------------------------------------------------------------
 
-void http2_client_session::receive(std::string_view input) {
+void http2_client_session::receive(std::string_view input) { limiter_.receive(input); }
+
+void http2_client_session::read_frames(std::string_view input) {
   if (!close_reason_.empty()) return;
   const auto status = nghttp2_session_mem_recv(
       protocol_.get(), reinterpret_cast<const std::uint8_t*>(input.data()), input.size());
@@ -167,10 +189,18 @@ int http2_client_session::on_header(const nghttp2_frame* frame, const std::uint8
   auto* const stream = find(frame->hd.stream_id);
   if (stream == nullptr || frame->hd.type != NGHTTP2_HEADERS) return 0;
   auto& fields = stream->status == 0 ? stream->headers : stream->trailers;
-  fields.add(std::string(to_text(name, name_size)), std::string(to_text(value, value_size)));
-  stream->header_bytes_ += name_size + value_size + header_overhead_bytes;
-  if (stream->header_bytes_ > max_client_header_bytes)
-    stream->cancel("the response's headers exceed " + std::to_string(max_client_header_bytes) + " bytes");
+  const auto key = to_text(name, name_size);
+  auto text = to_text(value, value_size);
+  if (key == "grpc-message") text = shorten_status_message(text);
+  stream->header_bytes_ += key.size() + text.size() + header_overhead_bytes;
+  if (stream->header_bytes_ <= max_client_header_bytes) {
+    fields.add(std::string(key), std::string(text));
+    return 0;
+  }
+  // The server has executed the request, and another server would respond in the same way.
+  send_reset(stream->id_);
+  end(*stream, client_stream::state::oversized,
+      "the response's headers or trailers exceed " + std::to_string(max_client_header_bytes) + " bytes");
   return 0;
 }
 

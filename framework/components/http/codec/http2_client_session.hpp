@@ -14,6 +14,7 @@
 #include <unordered_map>
 
 #include "http/codec/buffers.hpp"
+#include "http/codec/header_limiter.hpp"
 #include "http/codec/message.hpp"
 #include "http/codec/nghttp2_helpers.hpp"
 
@@ -32,9 +33,10 @@ class client_stream {
     /// above the last stream of a GOAWAY (RFC 9113, section 8.7).
     unprocessed,
     open,
-    complete,  // The whole response has arrived.
-    reset,     // by the server, or because the response is malformed; see `reset_code`
-    lost,      // The client or the connection has ended it, and the server may have executed it.
+    complete,   // The whole response has arrived.
+    reset,      // by the server, or because the response is malformed; see `reset_code`
+    oversized,  // The response's headers or trailers are too large.
+    lost,       // The client or the connection has ended it, and the server may have executed it.
   };
 
   /// `on_changed` is called after any progress. It must not change the stream or its session.
@@ -61,7 +63,7 @@ class client_stream {
 
   bool is_idempotent = false;  // for `http2_client_session::cancel_idempotent`
 
-  // The session sets the following members.
+  // The session sets the following members. It cuts gRPC's status message to 4 KiB.
   unsigned status = 0;  // 0 until all `headers` have arrived
   header_list headers, trailers;
   flat_buffer input;  // the response's body, which the reader consumes
@@ -115,9 +117,10 @@ class http2_client_session {
  private:
   friend class client_stream;
 
-  static void configure(nghttp2_session_callbacks* callbacks, nghttp2_option*);
+  static void configure(nghttp2_session_callbacks* callbacks, nghttp2_option* options);
   static ssize_t read_output(nghttp2_session*, std::int32_t stream_id, std::uint8_t* buffer,
                              std::size_t max_bytes, std::uint32_t* flags, nghttp2_data_source*, void* self);
+  void read_frames(std::string_view input);
   int on_header(const nghttp2_frame* frame, const std::uint8_t* name, std::size_t name_size,
                 const std::uint8_t* value, std::size_t value_size, std::uint8_t);
   int on_data(std::uint8_t, std::int32_t stream_id, const std::uint8_t* data, std::size_t size);
@@ -131,6 +134,7 @@ class http2_client_session {
 
   std::function<void()> wake_;
   protocol_ptr protocol_;
+  header_limiter limiter_{[this](std::string_view input) { read_frames(input); }};
   std::unordered_map<std::int32_t, client_stream*> streams_;  // those that are open
   std::string close_reason_;
   bool is_established_ = false, has_received_goaway_ = false;
