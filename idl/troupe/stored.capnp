@@ -135,6 +135,19 @@ struct Reminder {
   # How to handle missed occurrences: 0 fires one of them, 1 fires all of them, and 2 skips them.
   payload @3 :Data;
   retry @4 :Retry;
+  origin @5 :TracePosition;
+  hasSetItself @6 :Bool;
+  # True if its own previous firing has set it.
+}
+
+struct TracePosition {
+  # The place in a trace at which a reminder was set or a message was sent. Absent if there was no trace.
+
+  traceHigh @0 :UInt64;
+  traceLow @1 :UInt64;
+  flags @2 :UInt8;
+  attemptSpan @3 :UInt64;
+  parentSpan @4 :UInt64;
 }
 
 struct Message {
@@ -184,6 +197,7 @@ struct MessageCall {
   senderNode @13 :Text;
   senderPrincipal @14 :Text;
   # The principal in the certificate of the sending node, such as "node:bank-1", or empty if it has none.
+  origin @15 :TracePosition;
 
   struct Entry {
     key @0 :Text;

@@ -47,6 +47,10 @@ std::string span_json(const span& source) {
   json.add_json("attributes", json_array(source.attributes, attribute_json));
   if (source.dropped_attributes > 0)
     json.add_json("droppedAttributesCount", std::to_string(source.dropped_attributes));
+  if (const auto& link = source.link)
+    json.add_json(
+        "links",
+        json_array({json_object().add("traceId", link.id()).add("spanId", to_hex(link.span)).text()}));
   if (source.failed) {
     constexpr std::string_view status_error = "2";
     json.add_json("status",

@@ -32,6 +32,7 @@ struct span {
   std::uint32_t dropped_attributes = 0;
   bool failed = false;
   std::string error_message{};  // Set if `failed` is true.
+  rpc::trace_context link{};    // A span of another trace that has caused this one, or unset.
 };
 
 /// The exporter's read position: the last sequence number that it has read from the node's log of outgoing

@@ -109,6 +109,7 @@ void add_custom_attributes(span& target, const rpc::span_attributes& custom) {
 void add_custom_span(std::vector<span>& spans, const custom_span& custom, const wall_clock_converter& clock) {
   auto& exported = spans.emplace_back();
   exported.trace = custom.trace;
+  exported.link = custom.link;
   exported.id = custom.id;
   exported.name = custom.name;
   exported.span_kind = span::kind::internal;

@@ -22,6 +22,7 @@ struct background_state {
   time_point deadline = never;
   bool cancelled = false;
   cancellation_scope scope;
+  rpc::trace_position origin{};  // unset unless the task continues a trace
 
   /// Cancels the context, which interrupts its waits.
   void cancel() {

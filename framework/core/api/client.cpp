@@ -58,8 +58,9 @@ void inherit_context(const router::call_ptr& call, const context& ctx, const det
   auto& outgoing = *call;
   if (!outgoing.spec.traits.criticality) outgoing.spec.traits.criticality = ctx.criticality();
   outgoing.spec.deadline = ctx.deadline();
-  outgoing.spec.trace = ctx.trace();
-  if (outgoing.spec.trace) outgoing.spec.local_parent_span = rpc::server_span_of(outgoing.spec.trace.span);
+  const auto position = detail::context_access::trace_position(ctx);
+  outgoing.spec.trace = position.trace;
+  outgoing.spec.local_parent_span = position.parent_span;
   if (const auto trace_state = ctx.metadata(rpc::trace_state_key); !trace_state.empty())
     router::set_metadata(outgoing.metadata, rpc::trace_state_key, std::string(trace_state));
   if (detail::context_access::has_request(ctx))

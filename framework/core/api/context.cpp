@@ -168,7 +168,11 @@ std::string context::origin_identity() const {
   return peer != nullptr ? to_string(*peer) : std::string();
 }
 
-trace_context context::trace() const { return request_ ? request_->head.trace : trace_context(); }
+trace_context context::trace() const { return request_ ? request_->head.trace : background_->origin.trace; }
+
+rpc::trace_position detail::context_access::trace_position(const context& ctx) {
+  return ctx.request_ ? rpc::trace_position::of_request(ctx.request_->head.trace) : ctx.background_->origin;
+}
 
 duration context::chain_age() const {
   return request_ ? runtime::now() - request_->head.chain_start() : duration::zero();
@@ -365,7 +369,7 @@ void metrics::load_metric::set(double value) const {
 }
 
 trace_span context::start_span(std::string_view name) const {
-  return host_.telemetry().spans->start_span(name, trace());
+  return host_.telemetry().spans->start_span(name, detail::context_access::trace_position(*this));
 }
 
 void context::set_span_attribute(std::string_view key, const rpc::attribute_value& value) {

@@ -12,12 +12,21 @@
 
 namespace troupe {
 
-trace_span tracer::start_span(std::string_view name, const rpc::trace_context& request) {
-  const auto trace = request ? request : rpc::trace_context::start(next_id(), next_id(), sample_ratio_);
-  const auto parent = request ? rpc::server_span_of(request.span) : 0;
+struct trace_span::recording {
+  std::shared_ptr<tracer> destination;
+  custom_span span;
+  int exceptions_at_start = std::uncaught_exceptions();
+};
+
+trace_span tracer::start_span(std::string_view name, const rpc::trace_position& parent,
+                              const rpc::trace_context& link) {
+  const auto trace =
+      parent.trace ? parent.trace : rpc::trace_context::start(next_id(), next_id(), sample_ratio_);
   // A root span needs an id even if it does not record, because 0 is invalid in a `traceparent` header.
-  trace_span span(trace, request ? parent : next_id());
-  if (is_recording(trace)) span.start_recording(shared_from_this(), name, parent);
+  trace_span span(trace, parent.trace ? parent.parent_span : next_id());
+  if (!is_recording(trace)) return span;
+  span.start_recording(shared_from_this(), name, parent.parent_span);
+  span.recording_->span.link = link;
   return span;
 }
 
@@ -36,12 +45,6 @@ std::vector<custom_span> tracer::since(std::uint64_t sequence, std::size_t limit
   const std::lock_guard lock(mutex_);
   return finished_.since(sequence, limit);
 }
-
-struct trace_span::recording {
-  std::shared_ptr<tracer> destination;
-  custom_span span;
-  int exceptions_at_start = std::uncaught_exceptions();
-};
 
 trace_span::trace_span(const rpc::trace_context& origin, std::uint64_t id) : origin_(origin), id_(id) {}
 

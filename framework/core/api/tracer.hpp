@@ -25,6 +25,7 @@ namespace troupe {
 
 struct custom_span {
   rpc::trace_context trace;  // `trace.span` is the parent span, or 0 for a root span
+  rpc::trace_context link;   // a span of another trace that has caused this one, or unset
   std::uint64_t id = 0;
   std::string name;
   time_point started{};
@@ -47,9 +48,11 @@ class tracer : public std::enable_shared_from_this<tracer> {
   /// Returns the signal that wakes the exporter, or null if the node does not export spans.
   const std::shared_ptr<runtime::batch_signal>& export_signal() const { return export_signal_; }
   bool is_recording(const rpc::trace_context& trace) const { return export_signal_ && trace.is_sampled(); }
-  /// Starts a child of the server span of the request whose trace context is `request`. If `request` is
-  /// unset, starts the root span of a new trace.
-  trace_span start_span(std::string_view name, const rpc::trace_context& request);
+  /// Starts a span at `parent`. If that is unset, starts the root span of a new trace. The span refers to the
+  /// span `link.span`, if `link` is set.
+  trace_span start_span(std::string_view name, const rpc::trace_position& parent,
+                        const rpc::trace_context& link = {});
+  static rpc::trace_position position_below(const trace_span& span) { return {span.origin_, span.id_}; }
   /// Returns a new id, which is never 0.
   std::uint64_t next_id();
 

@@ -164,8 +164,8 @@ class context {
   /// 32 characters from `a-z 0-9 _`. Throws `application_error` if it is invalid, if the service already has
   /// 8 others, or outside a service.
   metrics::load_metric load_metric(std::string_view name) const;
-  /// Starts a child of the request's server span. In a context without a request, the span starts a new
-  /// trace.
+  /// Starts a child of the request's server span. In `on_reminder`, it is a child of the reminder's span.
+  /// In any other context without a request, it starts a new trace.
   trace_span start_span(std::string_view name) const;
   /// Sets an attribute on the request's server span; see trace_span.hpp for the limits. Does nothing if there
   /// is no request, or if the handler has started its stream, which ends the server span.
@@ -296,6 +296,8 @@ struct detail::context_access {
   }
   /// Returns the request's result stream, creating it on first use. Call it only from the service's actor.
   static const std::shared_ptr<detail::handler_stream>& stream(context& ctx);
+
+  static rpc::trace_position trace_position(const context& ctx);
 
   static void record_dropped_work(const context& ctx, const char* work);
   /// Returns a `std::logic_error` if work was dropped and the request has not failed anyway, or else null.

@@ -69,6 +69,17 @@ std::uint64_t span_of(call_id call, const identity& caller);
 /// Returns the id of the server-side span for the attempt whose span id is `attempt`.
 std::uint64_t server_span_of(std::uint64_t attempt);
 
+/// The place in a trace below which further calls and spans belong.
+struct trace_position {
+  trace_context trace;            // `trace.span` is the attempt under which `troupe trace` nests them, or 0
+  std::uint64_t parent_span = 0;  // their parent in exported traces
+
+  /// Returns the position below the server span of the request that has the trace context `request`.
+  static trace_position of_request(const trace_context& request) {
+    return {request, request ? server_span_of(request.span) : 0};
+  }
+};
+
 /// The value of a span attribute: a string, integer, floating-point number or boolean. Like
 /// `std::string_view`, it does not own a string.
 struct attribute_value {

@@ -14,6 +14,7 @@
 #include <troupe/random.hpp>
 
 #include "api/handler_host.hpp"
+#include "api/tracer.hpp"
 #include "cell.hpp"
 #include "virtual_actors/activation/activation_manager.hpp"
 
@@ -103,7 +104,8 @@ class world_fixture {
   struct unused_host final : handler_host {
     background_tasks& background() override { std::abort(); }
     spdlog::logger& log() override { std::abort(); }
-    const node_telemetry& telemetry() const override { std::abort(); }
+    const node_telemetry& telemetry() const override { return destinations; }
+    node_telemetry destinations{{}, std::make_shared<tracer>(1, 0, nullptr)};
   };
 
   time_point clock_of(const machine& host) const;

@@ -27,7 +27,7 @@ TEST_CASE("a span without a request starts a new trace, which is sampled at the 
 TEST_CASE("a span does not record if the node exports nothing, but still propagates the trace") {
   const auto spans = std::make_shared<tracer>(1, 1, nullptr);
   const rpc::trace_context request{.high = 1, .low = 2, .span = 3, .flags = 1};
-  auto parent = spans->start_span("parent", request);
+  auto parent = spans->start_span("parent", rpc::trace_position::of_request(request));
   parent.set_attribute("key", 1);
   CHECK(!parent.start_span("child").is_recording());
   CHECK(parent.start_span("child").trace().id() == request.id());

@@ -9,7 +9,9 @@
 #include <troupe/ids.hpp>
 
 #include "api/background_tasks.hpp"
+#include "api/handler_host.hpp"
 #include "api/time_limit.hpp"
+#include "api/tracer.hpp"
 #include "base/escape.hpp"
 #include "virtual_actors/ownership/receiver_directory.hpp"
 #include "virtual_actors/ownership/shard_ownership.hpp"
@@ -62,6 +64,24 @@ task<> wait_for_deadline(const background_state& hook) {
   co_await detail::detach_from_cancellation();
   for (time_point deadline{}; std::exchange(deadline, hook.deadline) != hook.deadline;)
     co_await sleep(deadline - runtime::now());
+}
+
+rpc::trace_position running_trace() {
+  const auto* const running = detail::handler_scope::current;
+  return running != nullptr ? detail::context_access::trace_position(*running) : rpc::trace_position();
+}
+
+/// Starts the span of one firing of a reminder, and makes it the parent of the work in `ctx`. A reminder that
+/// fires once continues the trace that has set it. One that repeats would make that trace endless, so each
+/// firing starts a trace that links to it.
+trace_span trace_firing(const context& ctx, const std::string& subject, const scheduled_timer& timer) {
+  auto& spans = *detail::context_access::host(ctx).telemetry().spans;
+  auto link = timer.origin.trace;
+  link.span = timer.origin.parent_span;
+  auto span = timer.period == 0 && !timer.has_set_itself ? spans.start_span(subject, timer.origin)
+                                                         : spans.start_span(subject, {}, link);
+  detail::context_access::background(ctx).origin = tracer::position_below(span);
+  return span;
 }
 
 auto earliest_timer(const std::map<std::string, scheduled_timer>& timers) {
@@ -497,6 +517,8 @@ void activation::set_reminder(std::string_view name, std::optional<schedule> tim
   const auto entry = entry_name(entry_kind::reminder, name);
   if (!timing) return if_absent.erase(entry), storage_.stage().own.erase(name_range::only(entry));
   auto timer = scheduled_timer::starting(*timing, runtime().store_time(), payload);
+  timer.origin = running_trace();
+  timer.has_set_itself = cold_ && cold_->firing_reminder == entry;
   // Ignore an attempt by `on_activate` to reschedule an existing reminder. If the actor was loaded in order
   // to fire that reminder, the reminder would be postponed every time and never fire.
   if (starting_ == start_step::on_activate)
@@ -507,6 +529,11 @@ void activation::set_reminder(std::string_view name, std::optional<schedule> tim
 
 void activation::send_message(router::outgoing_call& message, duration delay) {
   auto& receivers = changes().receivers;
+  if (!message.spec.trace) {  // The call was made without a context.
+    const auto origin = running_trace();
+    message.spec.trace = origin.trace;
+    message.spec.local_parent_span = origin.parent_span;
+  }
   const auto now = runtime().store_time();
   // The numbers follow the clock, so that they keep growing if the actor is deleted and created again.
   const auto number = std::max(storage_.head(read_view::current_turn).last_message_number + 1, now);
@@ -736,8 +763,12 @@ task<> activation::run_reminder_hook(const std::string& name, scheduled_timer ti
     counters.reminder_lateness.record_duration(
         std::chrono::microseconds(std::max(runtime().store_time(), timer.due) - timer.due));
   const reminder firing{name.substr(1), timer.payload, timer.retry.attempts};
-  co_await run_hook(
-      "on_reminder()", [&](context& ctx) { return object_->on_reminder(ctx, firing); }, subject);
+  const auto fire = [&](context& ctx) -> task<> {
+    auto span = trace_firing(ctx, subject, timer);
+    if (span.is_recording()) span.set_attribute("troupe.actor", this->name());
+    co_await object_->on_reminder(ctx, firing);
+  };
+  co_await run_hook("on_reminder()", fire, subject);
   if (is_firing_unchanged()) advance_reminder(storage_, name, std::move(timer), now);
   co_await commit_turn();
 }

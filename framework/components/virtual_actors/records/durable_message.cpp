@@ -5,6 +5,7 @@
 #include <troupe/ids.hpp>
 
 #include "virtual_actors/records/stored_row.hpp"
+#include "virtual_actors/records/stored_trace.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::virtual_actors {
@@ -20,6 +21,9 @@ router::call_ptr durable_message::to_call(std::uint64_t delivery) const {
   outgoing->spec.affinity = source.getAffinity();
   outgoing->spec.traits.timeout = std::chrono::microseconds(source.getTimeout());
   outgoing->spec.traits.criticality = rpc::criticality_from_wire(source.getCriticality());
+  const auto origin = read_trace(source.getOrigin());
+  outgoing->spec.trace = origin.trace;
+  outgoing->spec.local_parent_span = origin.parent_span;
   outgoing->metadata = read_metadata(source.getMetadata());
   if (source.hasUserSubject()) {
     end_user user(wire::text_of(source.getUserSubject()), wire::text_of(source.getUserIssuer()));
@@ -66,6 +70,7 @@ result<durable_message> durable_message::from_call(router::outgoing_call& unsent
   wire::fill(root.initSenderActor(wire::size_of(origin.actor)), origin.actor);
   wire::fill(root.initSenderNode(wire::size_of(origin.node)), origin.node);
   wire::fill(root.initSenderPrincipal(wire::size_of(origin.principal)), origin.principal);
+  if (unsent.spec.trace) write_trace(root.initOrigin(), {unsent.spec.trace, unsent.spec.local_parent_span});
   durable_message message{flat_struct(root.asReader()), hash_of(origin.actor), number};
   if (const auto storable = check_storable(message.call, "a message"); !storable) return storable.error();
   return message;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "virtual_actors/records/stored_row.hpp"
+#include "virtual_actors/records/stored_trace.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::virtual_actors {
@@ -15,9 +16,13 @@ scheduled_timer scheduled_timer::starting(const schedule& timing, std::uint64_t 
 
 result<scheduled_timer> scheduled_timer::parse(std::string_view bytes) {
   return read_stored_row<stored::Reminder>(bytes, [&](stored::Reminder::Reader source) {
-    return scheduled_timer{
-        source.getDue(), source.getPeriod(), static_cast<missed_policy>(source.getMissedPolicy()),
-        std::string(wire::bytes_of(source.getPayload())), retry_state::read(source.getRetry())};
+    return scheduled_timer{source.getDue(),
+                           source.getPeriod(),
+                           static_cast<missed_policy>(source.getMissedPolicy()),
+                           std::string(wire::bytes_of(source.getPayload())),
+                           retry_state::read(source.getRetry()),
+                           read_trace(source.getOrigin()),
+                           source.getHasSetItself()};
   });
 }
 
@@ -28,6 +33,8 @@ std::string scheduled_timer::serialize() const {
     target.setMissedPolicy(static_cast<std::uint8_t>(missed));
     if (!payload.empty()) target.setPayload(wire::data_of(payload));
     if (retry != retry_state()) retry.write(target.initRetry());
+    target.setHasSetItself(has_set_itself);
+    if (origin.trace) write_trace(target.initOrigin(), origin);
   });
 }
 

@@ -7,6 +7,7 @@
 
 #include <troupe/result.hpp>
 #include <troupe/schedule.hpp>
+#include <troupe/trace_context.hpp>
 
 #include "virtual_actors/records/retry_state.hpp"
 
@@ -28,9 +29,11 @@ struct scheduled_timer {
   std::uint64_t due = 0;
   std::uint64_t period = 0;  // 0 for a one-shot timer
   troupe::missed_policy missed = missed_policy::coalesce;
-  // Only reminders use these two fields.
+  // Only reminders use these fields.
   std::string payload;
   retry_state retry;
+  rpc::trace_position origin{};  // where the reminder was set
+  bool has_set_itself = false;
 };
 
 }  // namespace troupe::virtual_actors

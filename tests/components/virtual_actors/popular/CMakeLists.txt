@@ -8,6 +8,7 @@ troupe_add_test(popular
     mistakes_test.cpp
     reads_test.cpp
     room_test.cpp
+    tracing_test.cpp
     visibility_test.cpp
   LINKS troupe_static_testing troupe_static_virtual_actors nlohmann_json::nlohmann_json
   OPTIMIZED SECONDS 360
