@@ -183,7 +183,8 @@ task<> activation::run_hook(const char* subject, task_function hook, std::string
   const auto ctx = runtime().make_context(hook_state);
   detail::context_access::set_activation(*ctx, this);
   running_hook_ = &hook_state;
-  KJ_DEFER(running_hook_ = nullptr);
+  const auto outer_name = std::exchange(scheduling.turn_name, hook_state.name);
+  KJ_DEFER(running_hook_ = nullptr; scheduling.turn_name = outer_name);
   // The hook does not inherit the cancellation of a call, because `on_activate` also serves the calls that
   // are queued behind the first one.
   co_await use_context{ctx.get()};
@@ -484,6 +485,7 @@ void activation::seal_changes() {
 void activation::end_turn() {
   roll_back();
   storage_.reap();
+  scheduling.turn_name = {};
   call_ = nullptr;
   commit_deadline_ = 0;
   if (cold_) cold_->suspect_call.clear();

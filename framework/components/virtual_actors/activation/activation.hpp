@@ -161,6 +161,7 @@ class activation final : public activation_interface, private actor_storage::lis
     time_point last_used{};
     time_point lru_updated{};  // the value of `last_used` when `lru_position` last changed
     time_point turn_started{};
+    std::string_view turn_name{};  // the method or hook that is running, or empty
     time_point migrated_at{};  // when `on_migrate` last made progress, which restarts the turn's time limit
     time_point alarm = never;
     time_point reserved_at = never;  // see `background_loads`

@@ -92,6 +92,34 @@ void reject_call_cycle(const activation& actor, const context& ctx) {
                             "; an actor runs one call at a time, so use send_message to call back");
 }
 
+/// Counts a call's wait for `actor` as queue time, and names the turn ahead of it.
+class turn_wait {
+ public:
+  turn_wait(const activation& actor, context& ctx, time_point now) : actor_(actor), ctx_(ctx), started_(now) {
+    detail::context_access::request(ctx).execution.begin_wait(now);
+    if (actor.scheduling.waiters.waiter_count() == 0 || ctx.trace().is_sampled())
+      turn_ahead_ = actor.scheduling.turn_name.empty() ? "background work" : actor.scheduling.turn_name;
+  }
+  turn_wait(const turn_wait&) = delete;
+
+  /// If the wait is destroyed instead, the request ends with it.
+  void end(time_point now) {
+    detail::context_access::request(ctx_).execution.end_wait(now);
+    if (turn_ahead_.empty()) return;
+    ctx_.set_span_attribute("troupe.turn_ahead", turn_ahead_);
+    // Only one of the calls that are queued together logs its wait, unless their traces are sampled.
+    if (now - started_ >= 1s)
+      ctx_.log().info("waited {} for {}, behind {}", format_duration(now - started_), actor_.name(),
+                      turn_ahead_);
+  }
+
+ private:
+  const activation& actor_;
+  context& ctx_;
+  const time_point started_;
+  std::string turn_ahead_;
+};
+
 }  // namespace
 
 task<> run_read(activation& actor, const context& ctx, task<> handler) {
@@ -153,6 +181,7 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
     now = runtime_.now();
   }
   actor->scheduling.turn_started = now;
+  actor->scheduling.turn_name = request.method;
   actor->storage().set_user(request.has_response ? store_user::call : store_user::background);
   if (request.is_awaited) table_.record_call(*actor, now);
 
@@ -287,8 +316,11 @@ task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const 
     actor->scheduling.is_delivery_queued = true;
     actor->notify_update();
   }
+  std::optional<turn_wait> wait;
+  if (request.call_context != nullptr) wait.emplace(*actor, *request.call_context, now);
   co_await detail::wakeup_awaiter(
       queue, request.is_delivery ? detail::queue_end::front : detail::queue_end::back, request.can_share);
+  if (wait) wait->end(runtime_.now());
   if (request.is_delivery) actor->scheduling.is_delivery_queued = false;
   // A commit may have failed after this call was given the turn. Nothing else would then remove the actor.
   if (actor->end_reason()) co_return table_.remove(actor), false;

@@ -52,11 +52,12 @@ struct turn {
   /// True for a read, which may join the turn of another read; see `run_read`.
   bool can_share = false;
   /// The context of the call, or null for other work.
-  const context* call_context = nullptr;
+  context* call_context = nullptr;
   /// The time limit of `work`. Hooks need none here, because `activation` limits each of them.
   std::optional<duration> time_limit;
   /// For a stream, sends the items whose state is durable, and queues the others.
   std::function<void()> flush_output;
+  std::string_view method{};  // empty unless the work is a call or a message
 };
 
 struct done {};

@@ -262,7 +262,8 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
             .has_response = attempt.delivery == 0,
             .can_share = is_read_only(method) && attempt.delivery == 0,
             .call_context = &ctx,
-            .time_limit = std::max(manager_.runtime().options.turn_timeout, method.traits.timeout)};
+            .time_limit = std::max(manager_.runtime().options.turn_timeout, method.traits.timeout),
+            .method = method.name};
   if (method.is_streaming) call.flush_output = [&ctx] { detail::context_access::stream(ctx)->flush(); };
   if (!manager_.ownership().require_method(call.shard,
                                            method_set::key_of({method.interface_id, method.ordinal})))

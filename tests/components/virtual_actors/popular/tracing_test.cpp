@@ -31,4 +31,23 @@ TEST_CASE("a trace continues through a reminder and a message, but not through a
   });
 }
 
+TEST_CASE("a call that has waited for its actor names the turn ahead") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["pay"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+      co_return self.set_reminder("charge", {.delay = 1s});
+    };
+    cluster.script["reminder"] = [](puppet&, context&, std::uint64_t) -> task<> {
+      co_await troupe::sleep(3s);
+    };
+    cluster.run("order", "pay");
+    (void)cluster.count_of("order");
+    sim.check(!cluster.has_logged("waited"), "a call that need not wait logs nothing");
+    sim.wait(2s);
+    (void)cluster.count_of("order");
+    sim.check(cluster.has_logged("for popular.Puppet 'order', behind reminder 'charge'"),
+              "the cause is logged");
+  });
+}
+
 }  // namespace popular
