@@ -163,6 +163,17 @@ annotation expose @0xc4a97e52d08b61f3 (interface, method) :Bool;
 # An inherited method keeps the value from the interface that declares it, except that `false` on an interface also
 # hides the methods that it inherits. See framework/docs/guides/public-api.md.
 
+annotation http @0xd95c27e1b84a3f60 (method) :Text;
+# Gives an exposed method its own route in gateways, like `google.api.http`: a verb, a path with parameters, and
+# optionally `body=PARAMETER` and `response=RESULT`. Commas separate several routes. A body of type Data or
+# Stream(Data) is passed on as it is. See framework/docs/guides/http-routes.md.
+#
+#   ticket @0 (order :Text) -> (csv :Data) $Troupe.http("GET /orders/{order}/ticket.csv");
+
+annotation header @0xe8b14f6a2d97c035 (param, field) :Text;
+# Fills a Text parameter from this request header, if the call arrives through one of the method's routes. On a result,
+# the value must be "content-type", and the result is the content type of a response that is Data.
+
 annotation secret @0xf2a6c48d19e7b053 (param, field, group, union, struct) :Void;
 # Hides a field when its struct is formatted or logged. It can mark a parameter, a result, or a field at any depth. If
 # it marks a struct, all fields of that struct are hidden. See framework/docs/guides/values.md.

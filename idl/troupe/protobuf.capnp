@@ -44,5 +44,8 @@ annotation removed @0xf71a85c2e96b3d40 (field, union, method) :Void;
 annotation idempotencyLevel @0xb2e8407d5fa1c693 (method) :Void;
 # States that the method's `$Troupe.idempotency` comes from the .proto file, so the next import replaces it.
 
+annotation http @0xa62e9d05c7f1b348 (method) :Text;
+# The method's `google.api.http` option, in the syntax of `$Troupe.http`.
+
 annotation descriptors @0x8e5c3a19b7d4f062 (interface) :Data;
 # A `google.protobuf.FileDescriptorSet` with the service's file and all files that it imports, imports first.

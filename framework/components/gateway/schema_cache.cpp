@@ -9,6 +9,7 @@
 
 #include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
+#include "base/escape.hpp"
 #include "base/strings.hpp"
 #include "http/port/executor.hpp"
 #include "monitoring/health_endpoints.hpp"
@@ -22,6 +23,9 @@ namespace {
 /// replica is retried.
 constexpr duration startup_grace_period = 2s;
 constexpr duration retry_delay = 50ms;
+constexpr duration route_check_interval = 100ms;
+/// How long a service that is down keeps a route that another service declares too.
+constexpr duration route_retention = 10min;
 
 /// Returns true if clients should retry a call to an unknown service. The result does not depend on hidden
 /// services, so it cannot reveal them.
@@ -107,11 +111,15 @@ task<service_result> schema_cache::find_any(std::string service) {
   const auto resolved = co_await http::await_callback<reflection::schema_resolver::outcome>(
       [&](auto on_resolved) { resolver->resolve(std::move(on_resolved)); });
   if (!resolved) co_return resolved.error();
+  co_return expose(service, *resolved);
+}
+
+service_ptr schema_cache::expose(const std::string& service, const interface_ptr& resolved) {
   const std::lock_guard lock(mutex_);
   auto& schema = entries_.at(service).schema;
-  if (!schema || &schema->full_schema() != resolved->get())
-    schema = std::make_shared<const exposed_service>(*resolved, config_.expose, config_.is_outbound);
-  co_return schema;
+  if (!schema || &schema->full_schema() != resolved.get())
+    schema = std::make_shared<const exposed_service>(resolved, config_.expose, config_.is_outbound);
+  return schema;
 }
 
 std::shared_ptr<reflection::schema_resolver> schema_cache::resolver_of(const std::string& service) {
@@ -161,6 +169,57 @@ task<std::vector<service_ptr>> schema_cache::find_all() {
   for (const auto& outcome : outcomes)
     if (has_exposed_methods(outcome)) schemas.push_back(*outcome);
   co_return schemas;
+}
+
+task<std::shared_ptr<const route_table>> schema_cache::find_routes(std::string_view path) {
+  std::unique_lock lock(routes_mutex_);
+  if (routes_ && !routes_->sources().empty()) {
+    if (runtime::now() < routes_checked_at_ + route_check_interval && routes_->find("", path))
+      co_return routes_;
+    update_routes();
+    if (!is_schema_pending_ || routes_->find("", path)) co_return routes_;
+  }
+  lock.unlock();
+  (void)co_await find_all();
+  lock.lock();
+  update_routes();
+  co_return routes_;
+}
+
+void schema_cache::update_routes() {
+  routes_checked_at_ = runtime::now();
+  if (auto sources = collect_route_sources(); !routes_ || sources != routes_->sources()) {
+    const auto previous =
+        std::exchange(routes_, std::make_shared<const route_table>(std::move(sources), routes_.get()));
+    const auto& problems = routes_->problems();
+    for (const auto& problem : problems)
+      if (!previous || std::ranges::count(previous->problems(), problem) == 0)
+        node_.shared->log->error("gateway: {}", escape_log_entry(problem));
+    const auto summary = problems.empty() ? "" : "some are not served, as the log shows: " + problems.front();
+    node_.disagreements.set({"gateway", "routes"}, summary, *node_.shared->log);
+  }
+}
+
+std::vector<route_table::source> schema_cache::collect_route_sources() {
+  for (const auto& name : node_.replicas.service_names())
+    if (!is_admin_service(name)) (void)resolver_of(name);
+  std::unique_lock lock(mutex_);
+  const auto known = entries_;
+  lock.unlock();
+  std::vector<route_table::source> sources;
+  is_schema_pending_ = false;
+  for (const auto& [name, cached] : known) {
+    const auto latest = cached.resolver->current();
+    is_schema_pending_ |= !latest;
+    const auto schema = latest && *latest ? expose(name, **latest) : cached.schema;
+    if (!schema || schema->methods().empty()) continue;
+    const bool is_serving =
+        std::ranges::any_of(node_.replicas.versions_of(name), &versions::service_version::is_serving);
+    const auto absence = runtime::now() - absent_since_.try_emplace(name, runtime::now()).first->second;
+    if (is_serving) absent_since_.erase(name);
+    sources.push_back({schema, is_serving, !is_serving && absence > route_retention});
+  }
+  return sources;
 }
 
 }  // namespace troupe::gateway

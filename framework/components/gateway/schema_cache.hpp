@@ -16,6 +16,7 @@
 
 #include "gateway/error_filter.hpp"
 #include "gateway/exposed_service.hpp"
+#include "gateway/route_table.hpp"
 #include "http/port/port_state.hpp"
 
 namespace troupe::gateway {
@@ -37,6 +38,10 @@ class schema_cache {
   task<service_result> find_anonymous(std::string service, error_filter errors);
   /// Returns the schemas of all exposed, live services sorted by name, omitting those that cannot be fetched.
   task<std::vector<service_ptr>> find_all();
+  /// Returns the routes of all services. It includes those that have left, so that their requests fail with
+  /// `unavailable`. It waits for schemas only for the first table, and if no route matches `path`. A table
+  /// that has a match is at most 100 ms out of date.
+  task<std::shared_ptr<const route_table>> find_routes(std::string_view path);
   /// Returns true if `service` has an exposed method.
   task<bool> is_exposed(std::string service);
   /// Returns true if a lookup has found `service` in the member list, but no replica has provided its schema.
@@ -55,6 +60,11 @@ class schema_cache {
   task<service_result> find_any(std::string service);
   /// Returns null if the service has no live replica, and has had none at any earlier lookup.
   std::shared_ptr<reflection::schema_resolver> resolver_of(const std::string& service);
+  /// Returns the exposed part of `resolved`, which is the latest schema of `service`.
+  service_ptr expose(const std::string& service, const interface_ptr& resolved);
+  /// REQUIRES: the caller of these two holds `routes_mutex_`.
+  void update_routes();
+  std::vector<route_table::source> collect_route_sources();
   /// Returns the error for a service that has no resolver.
   task<error> explain_absence(std::string service);
 
@@ -65,6 +75,12 @@ class schema_cache {
   mutable std::mutex mutex_;
   std::map<std::string, entry> entries_;
   std::set<std::string> departed_;  // the services for which a lookup has found only dead members
+
+  std::mutex routes_mutex_;  // guards the remaining members, and is locked before `mutex_`
+  std::shared_ptr<const route_table> routes_;
+  time_point routes_checked_at_{};
+  bool is_schema_pending_ = false;
+  std::map<std::string, time_point> absent_since_;  // the services that do not serve
 };
 
 }  // namespace troupe::gateway

@@ -117,6 +117,9 @@ void take_oldest_settings(method_view& merged, const std::vector<const interface
     if (const auto* const counterpart = version->find_counterpart(merged)) same.push_back(counterpart);
   if (same.empty()) return void(merged.expose = false);
   const auto& oldest = *same.front();
+  const auto has_method = [&](const auto* version) { return version->find_counterpart(merged) != nullptr; };
+  merged.first_version =
+      static_cast<std::size_t>(std::ranges::find_if(versions, has_method) - versions.begin());
   merged.expose = oldest.expose;
   merged.allows_anonymous = oldest.allows_anonymous;
   merged.is_read_only = oldest.is_read_only;
@@ -248,6 +251,7 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
         read_allows_anonymous(proto.getAnnotations())
             .value_or(read_allows_anonymous(interface_node.getAnnotations()).value_or(false));
     if (seen.size() == 1) read_proto_origin(declared, method);
+    method.declaration = declared;
     method.params = declared.getParamType();
     method.results = declared.getResultType();
     method.error_type = wire::declared_error_type(method.results);

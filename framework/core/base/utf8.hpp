@@ -35,6 +35,15 @@ inline utf8_sequence first_utf8_sequence(std::string_view text) {
   return {size, true};
 }
 
+inline bool is_valid_utf8(std::string_view text) {
+  while (!text.empty()) {
+    const auto [size, is_valid] = first_utf8_sequence(text);
+    if (!is_valid) return false;
+    text.remove_prefix(size);
+  }
+  return true;
+}
+
 /// Returns `text` with invalid UTF-8 and ASCII control characters replaced by U+FFFD. The result is truncated
 /// to the whole characters that fit into `max_bytes`.
 inline std::string to_printable_utf8(std::string_view text, std::size_t max_bytes) {

@@ -47,7 +47,10 @@ inline constexpr known_annotation zero_copy_only_annotation{"zeroCopyOnly", 0xc9
 inline constexpr known_annotation version_annotation{"version", 0xd47b2e91c6a3f058};
 inline constexpr known_annotation min_version_annotation{"minVersion", 0xe3a95c07b18d46f2};
 inline constexpr known_annotation retention_annotation{"retention", 0xc1e84a7f30d96b25};
+inline constexpr known_annotation http_annotation{"http", 0xd95c27e1b84a3f60};
+inline constexpr known_annotation header_annotation{"header", 0xe8b14f6a2d97c035};
 // The annotations of idl/troupe/protobuf.capnp.
+inline constexpr known_annotation proto_http_annotation{"http", 0xa62e9d05c7f1b348};
 inline constexpr known_annotation proto_name_annotation{"name", 0xa8c35e17f90d4b62};
 inline constexpr known_annotation proto_uncommitted_annotation{"uncommitted", 0xa47c91e3d58b20f6};
 inline constexpr known_annotation proto_number_annotation{"number", 0xe57b1d4c83a6f209};

@@ -24,6 +24,7 @@ troupe_add_test(gateway
     http/typed_error_test.cpp
     http/upload_window_test.cpp
     rollout_test.cpp
+    routes_test.cpp
     stream_memory_test.cpp
     streams_test.cpp
   LINKS troupe_test_schemas troupe_static_dashboard troupe_static_sqlite troupe_test_random_schema
@@ -31,6 +32,6 @@ troupe_add_test(gateway
   SECONDS 180 LOOPS
   SUITES slow curl pyjwt)
 troupe_add_idl(troupe_test_gateway
-  ../../guides/authentication.capnp ../../guides/metadata.capnp portal.capnp public_api.capnp)
+  ../../guides/authentication.capnp ../../guides/metadata.capnp portal.capnp public_api.capnp routes.capnp)
 
 troupe_add_test(gateway_without_dashboard SOURCES without_dashboard_test.cpp LINKS troupe_static_gateway)

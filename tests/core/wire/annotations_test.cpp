@@ -60,12 +60,12 @@ std::map<std::string, std::uint64_t> declared_annotations() {
 
 TEST_CASE("the known annotations match those declared in idl/troupe/annotations.capnp") {
   auto declared = declared_annotations();
-  const auto others = {service_annotation,        policy_annotation,     virtual_annotation,
-                       affinity_annotation,       allow_annotation,      position_annotation,
-                       resume_annotation,         optional_annotation,   wrapper_annotation,
-                       zero_copy_only_annotation, secret_annotation,     expose_annotation,
-                       interleave_annotation,     cost_annotation,       version_annotation,
-                       retention_annotation,      min_version_annotation};
+  const auto others = {
+      service_annotation,     policy_annotation,         virtual_annotation, affinity_annotation,
+      allow_annotation,       position_annotation,       resume_annotation,  optional_annotation,
+      wrapper_annotation,     zero_copy_only_annotation, secret_annotation,  expose_annotation,
+      interleave_annotation,  cost_annotation,           version_annotation, retention_annotation,
+      min_version_annotation, http_annotation,           header_annotation};
   for (const auto& annotation : others) CHECK(declared[std::string(annotation.name)] == annotation.id);
   for (const auto& trait : rpc::declared_traits())
     CHECK(declared[std::string(trait.name)] == trait.annotation);

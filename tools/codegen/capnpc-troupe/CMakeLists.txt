@@ -13,6 +13,7 @@ troupe_add_tool(capnpc-troupe
     emit_service.cpp
     emit_values.cpp
     error_type.cpp
+    http_routes.cpp
     literals.cpp
     main.cpp
     marked_params.cpp

@@ -14,6 +14,7 @@
 #include "base/rpc/annotation_table.hpp"
 #include "capabilities.hpp"
 #include "error_type.hpp"
+#include "http_routes.hpp"
 #include "marked_params.hpp"
 #include "names.hpp"
 #include "proto_layout/layout.hpp"
@@ -245,8 +246,8 @@ class schema_reader {
     const auto check = [&](wire::annotation_list annotations, const std::string& location) {
       for (const auto& trait : rpc::declared_traits())
         if (has(annotations, trait.annotation)) report_ignored(trait.name, location);
-      for (const auto annotation :
-           {wire::allow_annotation, wire::expose_annotation, wire::interleave_annotation})
+      for (const auto annotation : {wire::allow_annotation, wire::expose_annotation,
+                                    wire::interleave_annotation, wire::http_annotation})
         if (has(annotations, annotation.id)) report_ignored(annotation.name, location);
     };
     check(node.getAnnotations(), decl.path);
@@ -317,7 +318,9 @@ class schema_reader {
              "$Troupe.interleave: handlers always interleave outside virtual actors; remove the annotation");
     if (service.is_virtual() && !parsed.result_item.empty()) parsed.is_interleaved = true;
     parsed.allow = read_allow(service.id, owner, proto, decl);
-    parsed.layout = proto_layout::layout_of(loader_.get(owner.getId()).asInterface().getMethods()[ordinal]);
+    const auto loaded = loader_.get(owner.getId()).asInterface().getMethods()[ordinal];
+    for (const auto& problem : routes_.check(service.name, loaded)) report(decl.file, decl.path, problem);
+    parsed.layout = proto_layout::layout_of(loaded);
     if (service.is_virtual() && !parsed.layout.empty())
       report(decl.file, decl.path,
              "an imported service cannot be a virtual actor; call one from this method instead");
@@ -488,6 +491,7 @@ class schema_reader {
   std::map<std::string, std::string> services_;  // Maps a service name to its interface's path.
   std::map<std::string, std::string> classes_;
   std::set<std::string> reported_;
+  route_checker routes_;
   model model_;
 };
 

@@ -75,20 +75,29 @@ task<> serve_in_protocol(http::client_request& request, const http::port_state& 
   if (!normalized) co_return protocol->fail(error{code::not_found, normalized.error().message});
   try {
     co_await serve(*protocol, path);
+  } catch (...) {
+    fail_with_current_exception(*protocol, port);
+  }
+}
+
+void fail_with_current_exception(call_protocol& protocol, const http::port_state& port) {
+  const auto& config = port.config;
+  try {
+    throw;
   } catch (const request_failure& failure) {
-    protocol->fail(failure);
+    protocol.fail(failure);
   } catch (const std::bad_alloc&) {
     const error failure{
         code::resource_exhausted,
         "the gateway ran out of memory, and the call may have been executed; give the process more "
         "memory or lower max_memory_bytes"};
     port.log_internal_error(failure.message);
-    protocol->fail(failure);
+    protocol.fail(failure);
   } catch (...) {
     const error failure{code::internal, "the gateway " + describe_current_exception()};
     if (config.error_detail == error_detail_level::full)
       port.log_internal_error(escape_log_entry(failure.message));
-    protocol->fail(error_filter(config, "", port.log_internal_error).apply(failure));
+    protocol.fail(error_filter(config, "", port.log_internal_error).apply(failure));
   }
 }
 

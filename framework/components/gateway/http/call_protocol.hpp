@@ -1,6 +1,6 @@
 // How a call's messages and its status travel in one HTTP request and response. The implementations are:
 //
-//   http/json_protocol.cpp     Troupe's JSON API, and Connect's unary calls
+//   http/json_protocol.cpp     Troupe's JSON API, methods' own routes, and Connect's unary calls
 //   grpc/framed_protocol.cpp   gRPC, gRPC-Web, and Connect's streaming calls
 //
 // Everything else about a call is the same in all protocols, and is in proxied_call.hpp.
@@ -20,6 +20,7 @@
 #include "gateway/http/message_codec.hpp"
 #include "gateway/http/message_framing.hpp"
 #include "gateway/http/reply.hpp"
+#include "gateway/route_table.hpp"
 #include "http/port/client_request.hpp"
 #include "http/port/port_state.hpp"
 
@@ -34,6 +35,8 @@ class call_protocol {
   virtual std::optional<protobuf::encoding> protobuf_encoding() const = 0;
   /// Checks that the request's HTTP method and headers suit `method`, and returns the codec for its messages.
   virtual codec_ptr select_codec(const service_ptr& service, const reflection::method_view& method) = 0;
+  /// Returns true if the request is for a route that the method has declared, with any HTTP method.
+  virtual bool is_routed() const { return false; }
   /// Returns false if `start_stream` and `read_item` must not be used.
   virtual bool supports_streams() const = 0;
 
@@ -55,7 +58,7 @@ class call_protocol {
   virtual void start_stream() = 0;
   /// Sends the headers ahead of `respond`, if the protocol's HTTP status does not depend on the outcome.
   virtual void send_early_headers() {}
-  void write(response_message message) { request_.write(std::move(message.bytes)); }
+  virtual void write(response_message message) { request_.write(std::move(message.bytes)); }
   /// Writes something that clients ignore, if the protocol has such a thing, so that proxies keep an idle
   /// stream open.
   virtual void write_keepalive() {}
@@ -84,6 +87,10 @@ class call_protocol {
 std::unique_ptr<call_protocol> make_json_protocol(http::client_request& request, std::string_view path,
                                                   std::string media_type, const options& config);
 
+/// Returns the protocol for a request to a method's own route.
+std::unique_ptr<call_protocol> make_route_protocol(http::client_request& request, route_match match,
+                                                   const options& config);
+
 /// Returns the format for a streamed response: server-sent events if the client accepts them, or else NDJSON.
 stream_format accepted_stream_format(const http::client_request& request);
 
@@ -98,6 +105,9 @@ http::header_list grpc_trailers(const request_failure& failure, const metadata_l
 
 /// Appends `entries` to `headers`, with `prefix` before each key and with binary values in base64.
 void add_metadata(http::header_list& headers, const metadata_list& entries, const std::string& prefix = "");
+
+/// Fails the request because of the exception that is being handled, such as a `request_failure`.
+void fail_with_current_exception(call_protocol& protocol, const http::port_state& port);
 
 /// Selects the request's protocol, and runs the task that `serve` returns. If the function or the task
 /// throws, for example a `request_failure`, fails the request in that protocol. `serve` gets the normalized

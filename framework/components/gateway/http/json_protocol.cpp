@@ -1,4 +1,4 @@
-// The two protocols in which a unary call's message is the whole body, and an error is JSON with an HTTP
+// The protocols in which a unary call's message is the whole body, and an error is JSON with an HTTP
 // status.
 //
 // Connect's unary calls have protobuf messages in binary or JSON. Troupe's JSON API follows their
@@ -19,6 +19,7 @@
 #include "gateway/http/base64.hpp"
 #include "gateway/http/call_protocol.hpp"
 #include "gateway/http/request_headers.hpp"
+#include "gateway/http/route_codec.hpp"
 #include "http/codec/gzip.hpp"
 #include "http/codec/uri.hpp"
 
@@ -71,7 +72,7 @@ request_failure to_connect_failure(request_failure failure) {
   return failure;
 }
 
-class json_protocol final : public call_protocol {
+class json_protocol : public call_protocol {
  public:
   json_protocol(http::client_request& request, std::string media_type,
                 std::optional<protobuf::encoding> encoding, const options& config)
@@ -133,7 +134,7 @@ class json_protocol final : public call_protocol {
 
   task<message_ptr> read_item() override {
     request_.release_input();
-    if (media_type_ == bytes_type) {
+    if (has_raw_items()) {
       auto chunk = co_await body_.read_some();
       if (chunk.empty()) co_return nullptr;
       co_return std::make_shared<const std::string>(std::move(chunk));
@@ -174,7 +175,8 @@ class json_protocol final : public call_protocol {
     request_.finish();
   }
 
- private:
+ protected:
+  virtual bool has_raw_items() const { return media_type_ == bytes_type; }
   bool sends_events() const { return accepted_stream_format(request_) == stream_format::sse; }
 
   // An unknown query parameter is an error, because ignoring it could call the method without an argument
@@ -232,6 +234,99 @@ class json_protocol final : public call_protocol {
   const std::optional<protobuf::encoding> encoding_;  // set for Connect
 };
 
+/// A request to a method's own route. Its errors and its streams of JSON are those of the JSON API.
+class route_protocol final : public json_protocol {
+ public:
+  route_protocol(http::client_request& request, route_match match, const options& config)
+      : json_protocol(request, media_type_of(request.head().headers), std::nullopt, config),
+        match_(std::move(match)),
+        rule_(match_.route->rule) {}
+
+  bool is_routed() const override { return true; }
+
+  // The route has its own version of the schema, which its fields belong to.
+  codec_ptr select_codec(const service_ptr&, const reflection::method_view&) override {
+    if (rule_.verb != route_verb_of(request_.head().method))
+      throw request_failure(405, {code::unimplemented, "unsupported HTTP method; use " + rule_.text});
+    if (match_.route->is_refused)
+      throw request_failure(
+          error{code::internal, "several methods declare this route; see the gateway's log"});
+    return value_or_fail(make_route_codec(match_, request_.head(), accepted_stream_format(request_)));
+  }
+
+  task<message_ptr> read_request() override {
+    const bool is_compressed = !rule_.raw_request && is_gzip_declared("content-encoding");
+    body_.expect_one_message();
+    auto message = co_await body_.read_all();
+    if (!message.empty() && !rule_.body)
+      throw bad_request(rule_.text + " takes no body; pass the parameters in the query");
+    if (!message.empty() && !rule_.raw_request && media_type_ != json_type)
+      throw unsupported_media_type("missing or unsupported Content-Type; send the body as application/json");
+    if (is_compressed && !message.empty()) message = co_await body_.decompress(std::move(message));
+    co_return std::make_shared<const std::string>(std::move(message));
+  }
+
+  task<message_ptr> read_stream_params(const reflection::method_view&) override {
+    co_return std::make_shared<const std::string>();
+  }
+
+  message_framing framing() const override {
+    return rule_.raw_response ? message_framing() : json_protocol::framing();
+  }
+
+  void respond(response_message message) override {
+    if (!rule_.raw_response) return json_protocol::respond(std::move(message));
+    raw_message raw(std::move(message.bytes));
+    request_.send({200, std::move(raw.bytes), type_or_default(raw.content_type)}, unary_headers());
+  }
+
+  // A raw stream starts with its first message, which has the content type.
+  void start_stream() override {
+    if (!rule_.raw_response) json_protocol::start_stream();
+  }
+
+  void write(response_message message) override {
+    if (!rule_.raw_response) return json_protocol::write(std::move(message));
+    raw_message raw(std::move(message.bytes));
+    ensure_raw_stream(raw.content_type);
+    if (!raw.bytes.empty()) request_.write(std::move(raw.bytes));
+  }
+
+  void write_keepalive() override {
+    if (!rule_.raw_response) json_protocol::write_keepalive();
+  }
+
+  void finish() override {
+    if (!rule_.raw_response) return json_protocol::finish();
+    ensure_raw_stream("");
+    request_.finish();
+  }
+
+ private:
+  static const char* type_or_default(const std::string& content_type) {
+    return content_type.empty() ? bytes_type : content_type.c_str();
+  }
+
+  bool has_raw_items() const override { return true; }
+
+  void ensure_raw_stream(const std::string& content_type) {
+    if (request_.has_response_started()) return;
+    http::header_list headers;
+    add_metadata(headers, metadata.headers);
+    http::add_content_headers(headers, type_or_default(content_type));
+    request_.start_stream(std::move(headers));
+  }
+
+  // An error message would become a part of the download.
+  void send_failure(const request_failure& failure) override {
+    rule_.raw_response&& request_.has_response_started() ? request_.abort()
+                                                         : json_protocol::send_failure(failure);
+  }
+
+  const route_match match_;
+  const reflection::http_rule& rule_;
+};
+
 }  // namespace
 
 std::unique_ptr<call_protocol> make_json_protocol(http::client_request& request, std::string_view path,
@@ -239,6 +334,11 @@ std::unique_ptr<call_protocol> make_json_protocol(http::client_request& request,
   const auto target = parse_method_path(path);
   const auto encoding = target ? connect_encoding(request, target->method, media_type) : std::nullopt;
   return std::make_unique<json_protocol>(request, std::move(media_type), encoding, config);
+}
+
+std::unique_ptr<call_protocol> make_route_protocol(http::client_request& request, route_match match,
+                                                   const options& config) {
+  return std::make_unique<route_protocol>(request, std::move(match), config);
 }
 
 stream_format accepted_stream_format(const http::client_request& request) {

@@ -39,7 +39,8 @@ class json_codec final : public message_codec {
                                      std::size_t max_bytes) const override {
     if (!method_.result_item_type)
       return reflection::to_json_text(results.getAs<capnp::DynamicStruct>(method_.results), max_bytes);
-    return to_stream_entry("event: head\n", reflection::to_json_line(results, method_.results, max_bytes));
+    return to_stream_entry(format_, "event: head\n",
+                           reflection::to_json_line(results, method_.results, max_bytes));
   }
 
   result<std::string> encode_item(capnp::AnyPointer::Reader item, std::size_t max_bytes) const override {
@@ -49,7 +50,8 @@ class json_codec final : public message_codec {
       if (!position) return position.error();
       id_field = "id: " + *position + "\n";
     }
-    return to_stream_entry(id_field, reflection::to_json_line(item, *method_.result_item_type, max_bytes));
+    return to_stream_entry(format_, id_field,
+                           reflection::to_json_line(item, *method_.result_item_type, max_bytes));
   }
 
   std::vector<protobuf::error_message> encode_details(const call_error& failure) const override {
@@ -59,13 +61,6 @@ class json_codec final : public message_codec {
   }
 
  private:
-  /// Turns `json` into a line, or into an event with the further `event_fields`.
-  result<std::string> to_stream_entry(const std::string& event_fields, result<std::string> json) const {
-    if (json && format_ == stream_format::sse) json->insert(0, event_fields + "data: ").push_back('\n');
-    if (json) json->push_back('\n');
-    return json;
-  }
-
   const std::shared_ptr<const void> owner_;
   const reflection::method_view& method_;
   const stream_format format_;
@@ -111,6 +106,13 @@ class protobuf_codec final : public message_codec {
 };
 
 }  // namespace
+
+result<std::string> to_stream_entry(stream_format format, const std::string& event_fields,
+                                    result<std::string> json) {
+  if (json && format == stream_format::sse) json->insert(0, event_fields + "data: ").push_back('\n');
+  if (json) json->push_back('\n');
+  return json;
+}
 
 codec_ptr make_json_codec(std::shared_ptr<const void> owner, const reflection::method_view& method,
                           stream_format format) {

@@ -45,6 +45,10 @@ using codec_ptr = std::shared_ptr<const message_codec>;
 /// The format of a response stream in the JSON API: newline-delimited JSON, or server-sent events.
 enum class stream_format : std::uint8_t { ndjson, sse };
 
+/// Turns `json` into a line, or into an event with the further `event_fields`.
+result<std::string> to_stream_entry(stream_format format, const std::string& event_fields,
+                                    result<std::string> json);
+
 /// Returns the codec of the JSON API. It encodes the messages of a stream as complete lines or events.
 /// `owner` keeps `method` alive.
 codec_ptr make_json_codec(std::shared_ptr<const void> owner, const reflection::method_view& method,

@@ -1,11 +1,15 @@
 #include "gateway/http/openapi.hpp"
 
+#include <algorithm>
+#include <map>
 #include <utility>
 
 #include <troupe/method_traits.hpp>
 
+#include "base/strings.hpp"
 #include "gateway/http/openapi_schemas.hpp"
 #include "http/port/error_body.hpp"
+#include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
 
 namespace troupe::gateway {
@@ -17,12 +21,17 @@ class openapi_writer {
  public:
   using json = openapi_schemas::json;
 
-  json write(const std::vector<const reflection::method_view*>& methods, const openapi_options& options) && {
+  json write(const std::vector<const reflection::method_view*>& methods, const openapi_options& options,
+             const route_table* routes) && {
     for (const auto* method : methods) {
       schemas_.add_request_type(method->params);
       if (method->param_item_type) schemas_.add_request_type(*method->param_item_type);
     }
     for (const auto* method : methods) add_method(*method);
+    if (routes != nullptr)
+      for (const auto& route : routes->routes())
+        if (!route->is_refused && std::ranges::count(methods, route->method) > 0)
+          add_route(*route->method, route->rule);
     json document = {{"openapi", "3.1.0"},
                      {"info", {{"title", "Services of this cluster"}, {"version", "1"}}}};
     if (!options.path_prefix.empty()) document["servers"] = json::array({json{{"url", options.path_prefix}}});
@@ -116,6 +125,70 @@ class openapi_writer {
     return {{"description", description}, {"content", std::move(content)}};
   }
 
+  // --- Routes --------------------------------------------------------------------------------------------
+
+  void add_route(const reflection::method_view& method, const reflection::http_rule& rule) {
+    const auto id = method.info.service + "." + method.info.name;
+    json operation = {{"operationId", id + "_route" + std::to_string(++route_counts_[id])},
+                      {"tags", json::array({method.info.service})}};
+    auto parameters = json::array();
+    const auto path = describe_path(rule, parameters);
+    for (const auto& [name, field] : rule.headers)
+      parameters.push_back({{"name", name}, {"in", "header"}, {"schema", {{"type", "string"}}}});
+    for (const auto field : wire::visible_fields(method.params)) {
+      const auto type = field.getType();
+      if (!rule.binds({"", {field}}) &&
+          reflection::has_text_form(type.isList() ? type.asList().getElementType() : type))
+        parameters.push_back({{"name", reflection::json_name(field.getProto())},
+                              {"in", "query"},
+                              {"schema", route_schema(method, type)}});
+    }
+    operation["parameters"] = std::move(parameters);
+    if (rule.body)
+      operation["requestBody"]["content"] =
+          route_content(method, method.params, *rule.body, rule.raw_request.has_value());
+    operation["responses"] = describe_responses(method);
+    if (rule.raw_response || !method.result_item_type)
+      operation["responses"]["200"] = {
+          {"description", "The response of the method"},
+          {"content", route_content(method, method.results, rule.response, rule.raw_response.has_value())}};
+    if (method.allows_anonymous) operation["security"] = json::array();
+    paths_[path][strings::to_lower(rule.verb)] = std::move(operation);
+  }
+
+  /// Returns the path with one parameter for each wildcard, and adds those to `parameters`.
+  static std::string describe_path(const reflection::http_rule& rule, json& parameters) {
+    std::string path;
+    std::map<std::string, int> uses;
+    for (std::size_t i = 0; i < rule.path.segments.size(); ++i) {
+      auto segment = rule.path.segments[i];
+      if (segment.starts_with('*')) {
+        std::string name = "segment";
+        for (const auto& variable : rule.path.variables)
+          if (variable.first_segment <= i && i < variable.end_segment) name = variable.name;
+        if (const int use = ++uses[name]; use > 1) name += std::to_string(use);
+        parameters.push_back(
+            {{"name", name}, {"in", "path"}, {"required", true}, {"schema", {{"type", "string"}}}});
+        segment = "{" + name + "}";
+      }
+      path += "/" + segment;
+    }
+    return path + rule.path.action;
+  }
+
+  json route_content(const reflection::method_view& method, capnp::StructSchema message,
+                     const reflection::named_field& field, bool is_raw) {
+    if (is_raw) return {{"*/*", json::object()}};
+    return content_of("application/json",
+                      route_schema(method, field.path.empty() ? message : field.path.back().getType()));
+  }
+
+  /// The components describe Troupe's JSON, which the routes of an imported method do not use.
+  json route_schema(const reflection::method_view& method, capnp::Type type) {
+    if (method.proto_name.empty()) return schemas_.schema_of(type);
+    return {{"description", reflection::type_name(type) + ", in the JSON mapping of Protocol Buffers"}};
+  }
+
   // --- Errors --------------------------------------------------------------------------------------------
 
   /// Returns the schema of an entry in an error's `details`.
@@ -187,11 +260,13 @@ class openapi_writer {
 
   openapi_schemas schemas_;
   json paths_ = json::object();
+  std::map<std::string, int> route_counts_;  // by method
 };
 
 }  // namespace
 
-std::string generate_openapi(const std::vector<service_ptr>& services, const openapi_options& options) {
+std::string generate_openapi(const std::vector<service_ptr>& services, const openapi_options& options,
+                             const route_table* routes) {
   std::vector<const reflection::method_view*> methods;
   for (const auto& service : services)
     for (const auto& method : service->methods())
@@ -200,7 +275,7 @@ std::string generate_openapi(const std::vector<service_ptr>& services, const ope
         methods.push_back(&method);
   constexpr int indent = 2;
   return openapi_writer()
-      .write(methods, options)
+      .write(methods, options, routes)
       .dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

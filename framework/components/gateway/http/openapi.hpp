@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "gateway/exposed_service.hpp"
+#include "gateway/route_table.hpp"
 
 namespace troupe::gateway {
 
@@ -26,6 +27,7 @@ struct openapi_options {
 /// Returns the OpenAPI document for `services` as JSON. Bidirectional streaming methods are omitted, because
 /// the JSON API does not serve them. Thread-safe. It can take seconds for large schemas, so do not call it on
 /// the event loop.
-std::string generate_openapi(const std::vector<service_ptr>& services, const openapi_options& options);
+std::string generate_openapi(const std::vector<service_ptr>& services, const openapi_options& options,
+                             const route_table* routes = nullptr);
 
 }  // namespace troupe::gateway

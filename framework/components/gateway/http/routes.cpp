@@ -108,25 +108,56 @@ task<> call_routes::serve(http::client_request& request) {
 task<> call_routes::route(http::client_request& request, call_protocol& protocol, std::string_view path) {
   const bool is_preflight = std::string_view(request.head().method) == "OPTIONS";
   if (!is_preflight) request.outcome().method = server_.counters().find_label(path);
-  if (request.outcome().method == http::method_label::unknown)
+  const bool is_route = may_be_route(request, path);
+  if (request.outcome().method == http::method_label::unknown && (is_preflight || !is_route))
     if (const std::string_view name = is_preflight ? "preflight" : endpoint_at(path); !name.empty())
       label(request, name, gateway_endpoints_name, name);
   if (config_.is_outbound) require_grpc(request, path);
   if (const auto origin = request.header("origin"); is_allowed_origin(origin))
     request.allow_origin(origin, uses_cookies());
   check_host(request);
-  if (is_preflight) return send_preflight(request);
+  if (is_preflight) return send_preflight(request, is_route ? path : "");
   if (monitoring::health_endpoints::is_probe(path))
     return within_client_timeout(request, health_.serve_probe(request, path));
   if (path.starts_with(monitoring::grpc_health_prefix))
     return within_client_timeout(request, serve_health_service(request, protocol, path, health_));
-  if (dashboard_ == nullptr) return serve_protected(request, protocol, path);
   // The dashboard's URLs are relative, so its address must end with a slash.
-  if (path == config_.path_prefix) return send_redirect(request, config_.path_prefix + "/");
-  if (!dashboard_->is_file_path(path)) return serve_protected(request, protocol, path);
+  if (dashboard_ != nullptr && path == config_.path_prefix)
+    return send_redirect(request, config_.path_prefix + "/");
+  if (dashboard_ == nullptr || !dashboard_->is_file_path(path))
+    return is_route ? serve_routed(request, protocol, path) : serve_protected(request, protocol, path);
   if (!request.is_read())
     throw request_failure(405, {code::unimplemented, "the dashboard accepts only GET and HEAD requests"});
   return request.compress_and_send(dashboard_->read_file(path));
+}
+
+bool call_routes::may_be_route(http::client_request& request, std::string_view path) const {
+  if (request.outcome().method != http::method_label::unknown || config_.is_outbound ||
+      !reflection::is_routable_path(path))
+    return false;
+  // The methods of a service without a package take priority.
+  const auto target = parse_method_path(path);
+  const auto service = target ? schemas_.find_fresh(std::string(target->service)) : nullptr;
+  return !service ||
+         (service->find(target->method) == nullptr && service->find_by_grpc_name(target->method) == nullptr);
+}
+
+task<> call_routes::serve_routed(http::client_request& request, call_protocol& protocol,
+                                 std::string_view path) {
+  std::shared_ptr<const route_table> routes;
+  const auto look_up = [&]() -> task<> { routes = co_await schemas_.find_routes(path); };
+  co_await within_client_timeout(request, look_up());
+  auto match = routes->find(request.head().method, path);
+  if (!match) co_return co_await serve_protected(request, protocol, path);
+  const auto& called = match->route->method->info;
+  const auto method_path = "/" + called.service + "/" + called.name;
+  label(request, method_path, called.service, called.name);
+  const auto own_protocol = make_route_protocol(request, *std::move(match), config_);
+  try {
+    co_await serve_protected(request, *own_protocol, method_path);
+  } catch (...) {
+    fail_with_current_exception(*own_protocol, port_);
+  }
 }
 
 void call_routes::label(http::client_request& request, std::string_view path, std::string_view service,
@@ -164,13 +195,15 @@ bool call_routes::uses_cookies() const {
   return authenticator_.reads_cookies() || is_metadata_header("cookie", config_);
 }
 
-void call_routes::check_origin(const http::client_request& request) const {
+void call_routes::check_origin(const http::client_request& request, const call_protocol& protocol) const {
   // A browser presents its client certificate and its cookies even if another site's page sent the request.
   // Checking the origin prevents cross-site request forgery.
   const auto origin = request.header("origin");
   if (origin.empty() || is_allowed_origin(origin)) return;
   const bool may_use_cookie = uses_cookies() && !request.header("cookie").empty();
-  if (request.connection().certificate_principal.empty() && !may_use_cookie) return;
+  // A route may accept a form or an empty body, which another site can send without a preflight.
+  const bool may_be_form = protocol.is_routed() && !request.is_read();
+  if (request.connection().certificate_principal.empty() && !may_use_cookie && !may_be_form) return;
   // A gateway without a certificate may be behind a proxy that serves HTTPS.
   const auto& host = request.head().authority;
   if (origin == "https://" + host || (config_.certificate.empty() && origin == "http://" + host)) return;
@@ -179,15 +212,22 @@ void call_routes::check_origin(const http::client_request& request) const {
                                   " are not allowed; to allow them, add the origin to gateway.cors_origins"});
 }
 
-task<> call_routes::send_preflight(http::client_request& request) const {
-  std::string allowed = cors_request_headers;
+task<> call_routes::send_preflight(http::client_request& request, std::string_view route_path) {
+  std::string allowed = cors_request_headers, verbs = "GET, POST";
+  if (!route_path.empty() && is_allowed_origin(request.header("origin"))) {
+    const auto routes = co_await schemas_.find_routes(route_path);
+    if (const auto match = routes->find(request.header("access-control-request-method"), route_path)) {
+      verbs = match->route->rule.verb;
+      for (const auto& header : match->route->rule.headers) allowed.append(", ").append(header.name);
+    }
+  }
   const auto requested = strings::to_lower(request.header("access-control-request-headers"));
   for (std::string_view remaining = requested; !remaining.empty();)
     if (const auto name = strings::trim(strings::take_until(remaining, ','));
         is_metadata_header(name, config_))
       allowed.append(", ").append(name);
   http::header_list headers;
-  headers.add("access-control-allow-methods", "GET, POST");
+  headers.add("access-control-allow-methods", std::move(verbs));
   headers.add("access-control-allow-headers", std::move(allowed));
   headers.add("access-control-max-age", "7200");
   co_return request.send({204, ""}, std::move(headers));
@@ -195,7 +235,7 @@ task<> call_routes::send_preflight(http::client_request& request) const {
 
 task<> call_routes::serve_protected(http::client_request& request, call_protocol& protocol,
                                     std::string_view path) {
-  check_origin(request);
+  check_origin(request, protocol);
   // A proxy might check one of the headers while the gateway used the other.
   if (request.head().headers.count("authorization") > 1)
     throw request_failure(
@@ -298,8 +338,9 @@ task<> call_routes::serve_openapi(http::client_request& request) {
       .cookie = config_.jwt.cookie,
       .requires_client_certificate = !config_.client_ca.empty(),
       .allows_anonymous = !config_.requires_credentials()};
-  auto generate = [services = std::move(services), described] {
-    return generate_openapi(services, described);
+  const auto routes = co_await schemas_.find_routes("");
+  auto generate = [services = std::move(services), routes, described] {
+    return generate_openapi(services, described, routes.get());
   };
   auto document = co_await request.run_on_pool(std::move(generate));
   co_await request.compress_and_send({200, std::move(document)});
@@ -316,7 +357,7 @@ task<> call_routes::serve_reflection(http::client_request& request, call_protoco
 task<> call_routes::serve_call(http::client_request& request, call_protocol& protocol, std::string_view path,
                                const http_caller& caller, service_ptr service) {
   const bool is_protobuf = protocol.protobuf_encoding().has_value();
-  if (!request.is_read() && request.head().method != "POST")
+  if (!request.is_read() && request.head().method != "POST" && !protocol.is_routed())
     throw request_failure(
         405, {code::unimplemented, "unsupported HTTP method; use POST, or GET for a read-only method"});
   const auto target = parse_method_path(path);

@@ -1,8 +1,9 @@
 // Routes the requests of the port `gateway.listen`.
 //
 // Health checks and the dashboard's static files are served without authentication. Every other request is
-// authenticated first, in the same way for all protocols. It then goes to a service's method, to
-// /openapi.json or gRPC server reflection, or to /metrics and the admin API.
+// authenticated first, in the same way for all protocols. It then goes to a service's method, also
+// through that method's own route, to /openapi.json or gRPC server reflection, or to /metrics and the admin
+// API.
 #pragma once
 
 #include <string_view>
@@ -42,9 +43,15 @@ class call_routes {
   /// Returns true if the gateway or its services may authenticate a request by its cookies.
   bool uses_cookies() const;
   /// Throws if a page of another site sent the request with the user's credentials.
-  void check_origin(const http::client_request& request) const;
-  task<> send_preflight(http::client_request& request) const;
+  void check_origin(const http::client_request& request, const call_protocol& protocol) const;
+  /// `route_path` is empty unless the request may be for a method's own route.
+  task<> send_preflight(http::client_request& request, std::string_view route_path);
 
+  /// Returns false if `path` cannot be a method's own route.
+  bool may_be_route(http::client_request& request, std::string_view path) const;
+  /// Serves a request to a method's own route as one to /SERVICE/METHOD, so that the same rules apply to
+  /// both.
+  task<> serve_routed(http::client_request& request, call_protocol& protocol, std::string_view path);
   task<> serve_protected(http::client_request& request, call_protocol& protocol, std::string_view path);
   /// Serves the call if its method is marked as anonymous. Any other request gets `denial`, so that a client
   /// without valid credentials cannot learn which methods exist.

@@ -127,6 +127,17 @@ void client_request::add_cors_headers(header_list& headers) const {
   headers.add("vary", "Origin");
 }
 
+void add_content_headers(header_list& headers, const char* content_type) {
+  headers.add("content-type", content_type);
+  // Browsers may load only the gateway's own scripts and styles, and must not embed its pages in a frame.
+  headers.add("content-security-policy",
+              "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
+  headers.add("x-content-type-options", "nosniff");
+  // A response may depend on the client's credentials, which a cache in front of the gateway does not
+  // compare. Only a handler can know better.
+  headers.add_default("cache-control", "no-store");
+}
+
 void client_request::send(reply content, header_list headers) {
   if (const auto reserved =
           reserve(*memory(), is_unauthenticated() ? 0 : content.body.size(), response_dropped);
@@ -137,14 +148,7 @@ void client_request::send(reply content, header_list headers) {
     memory_->resize(0);
   }
   add_cors_headers(headers);
-  headers.add("content-type", content.content_type);
-  // Browsers may load only the gateway's own scripts and styles, and must not embed its pages in a frame.
-  headers.add("content-security-policy",
-              "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
-  headers.add("x-content-type-options", "nosniff");
-  // A response may depend on the client's credentials, which a cache in front of the gateway does not
-  // compare. Only a handler can know better.
-  headers.add_default("cache-control", "no-store");
+  add_content_headers(headers, content.content_type);
   if (content.status == 401) headers.add_default("www-authenticate", "Bearer");
   if (content.retry_after > duration::zero())
     headers.add("retry-after",

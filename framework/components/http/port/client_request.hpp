@@ -29,6 +29,9 @@ namespace troupe::http {
 /// Converting or compressing a typical message of this size takes well under a millisecond.
 inline constexpr std::size_t max_bytes_on_event_loop = 32u << 10;
 
+/// Adds the content type, and the headers that restrict what browsers and caches do with the content.
+void add_content_headers(header_list& headers, const char* content_type);
+
 /// Resumes the one coroutine that waits for it, if there is one.
 class notification {
  public:

@@ -16,7 +16,7 @@ namespace troupe::http {
 struct reply {
   unsigned status = 200;
   std::string body;
-  const char* content_type = "application/json";  // must have static storage duration
+  const char* content_type = "application/json";  // must stay valid until the reply is sent
   duration retry_after{0};                        // if positive, it is sent in the Retry-After header
   code error_code = code::ok;                     // for the metrics
 };

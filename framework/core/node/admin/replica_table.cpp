@@ -66,6 +66,14 @@ bool replica_table::has_replica(const std::string& service, node_id node) const 
   return found != services_.end() && found->second.contains(node);
 }
 
+std::vector<std::string> replica_table::service_names() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> names;
+  for (const auto& [name, replicas] : services_)
+    if (!replicas.empty()) names.push_back(name);
+  return names;
+}
+
 std::vector<versions::service_version> replica_table::versions_of(
     const std::string& service, const std::optional<rpc::traffic_shares>& shares) const {
   const std::lock_guard lock(mutex_);

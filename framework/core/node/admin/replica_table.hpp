@@ -32,6 +32,8 @@ class replica_table {
 
   /// Returns true if the version label has a canary percentage, which may be 0.
   bool is_canary(const std::string& service, const std::string& label) const;
+  /// Returns the services that have a live replica.
+  std::vector<std::string> service_names() const;
   bool has_replica(const std::string& service, node_id node) const;
   /// Returns the versions of the live replicas, as `versions::order_versions` does. `shares` replaces those
   /// of the service.

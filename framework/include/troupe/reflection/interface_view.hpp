@@ -24,6 +24,7 @@ namespace troupe::reflection {
 /// Describes one method. Its schemas are valid only as long as the `interface_view` that contains it.
 struct method_view {
   method_info info;
+  capnp::InterfaceSchema::Method declaration;
   capnp::StructSchema params;
   capnp::StructSchema results;
   /// The item type of the result stream, if the method returns one.
@@ -48,6 +49,8 @@ struct method_view {
   /// True if the method is `readOnly`. In a merged view, this follows the oldest version, whereas
   /// `info.traits` has the idempotency that is safe for all.
   bool is_read_only = false;
+  /// In a merged view, the position of the oldest version that has the method.
+  std::size_t first_version = 0;
   /// If the service was imported from a .proto file, the method's name in that file, and the serialized
   /// `google.protobuf.FileDescriptorSet` of the service. Both are empty otherwise, and for an inherited
   /// method.

@@ -65,6 +65,7 @@ nav:
       - guides/backup-and-restore.md
   - Gateway:
       - guides/http-gateway.md
+      - guides/http-routes.md
       - guides/grpc.md
       - guides/public-api.md
       - guides/authentication.md
