@@ -1,7 +1,7 @@
 # Parses schemas at run time, and imports .proto files. Used by `troupe idl`, `troupe attach` and troupe_add_idl. It
 # links few modules, so that code generation does not wait for the framework. The library is not installed.
 add_library(idl_import STATIC
-  import.cpp
+  http_option.cpp import.cpp
   names.cpp
   previous_schema.cpp
   proto_set.cpp

@@ -31,7 +31,8 @@ bool is_written_by_importer(std::uint64_t annotation) {
       wire::service_annotation,       wire::optional_annotation,          wire::proto_name_annotation,
       wire::proto_number_annotation,  wire::proto_encoding_annotation,    wire::proto_key_encoding_annotation,
       wire::proto_enum_annotation,    wire::proto_unknown_annotation,     wire::proto_uncommitted_annotation,
-      wire::proto_removed_annotation, wire::proto_idempotency_annotation, wire::proto_descriptors_annotation};
+      wire::proto_removed_annotation, wire::proto_idempotency_annotation, wire::proto_descriptors_annotation,
+      wire::proto_http_annotation};
   return std::ranges::count(annotations, annotation, &wire::known_annotation::id) > 0;
 }
 

@@ -12,6 +12,7 @@
 #include "base/glob.hpp"
 #include "base/method_names.hpp"
 #include "base/utf8.hpp"
+#include "http_option.hpp"
 #include "names.hpp"
 #include "struct_plan.hpp"
 
@@ -351,6 +352,8 @@ class schema_writer {
       }
     if (is_unsafe_method_name(name))
       set_annotation(annotations, "$Cxx.name", in_quotes(name + "_"), if_present::keep);
+    if (const auto routes = http_routes_of(method); !routes.empty())
+      set_annotation(annotations, "$Proto.http", in_quotes(routes), if_present::replace);
     write_line(name + " @" + std::to_string(ordinal) + " " +
                list(*method.input_type(), method.client_streaming(), "requests") + " -> " +
                list(*method.output_type(), method.server_streaming(), "responses") + " $Proto.name(" +
