@@ -2,6 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 include(ChooseCompiler.cmake)
 project(starter LANGUAGES CXX)
 
+option(TROUPE_SANITIZERS "Detect memory errors, except in an optimized build type such as Release" ON)
 find_package(troupe REQUIRED)
 
 # The code generated from the schema, compiled once and shared by all targets below.

@@ -15,6 +15,8 @@ install(FILES
   "${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/CheckCompiler.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/ChooseCompiler.cmake"
+  "${CMAKE_CURRENT_LIST_DIR}/TroupeSanitizers.cmake"
+  "${CMAKE_CURRENT_LIST_DIR}/sanitizer_options.cpp"
   "${PROJECT_SOURCE_DIR}/tools/codegen/capnpc-troupe/TroupeAddIdl.cmake"
   DESTINATION "${config_dir}")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake" DESTINATION "${config_dir}/caf")

@@ -2,6 +2,9 @@
 
 #include <troupe/detail/pool_allocator.hpp>
 
+// NOLINTNEXTLINE(bugprone-reserved-identifier): it is null unless the program has AddressSanitizer
+extern "C" [[gnu::weak]] void __asan_init();
+
 namespace troupe::detail {
 
 constinit thread_local block_pool::thread_cache* block_pool::cache_ = nullptr;
@@ -23,7 +26,7 @@ bool block_pool::create_cache() noexcept {
     }
   };
   static constinit thread_local bool was_created = false;
-  if (std::exchange(was_created, true)) return false;
+  if (__asan_init != nullptr || std::exchange(was_created, true)) return false;
   static thread_local const cache_owner owner;
   return cache_ != nullptr;
 }

@@ -8,6 +8,7 @@
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -35,7 +36,8 @@ constexpr double canary_calls_per_second = 100;
 
 /// The shell script that builds the project unless --build is given. It runs CMake against the Troupe
 /// installation that contains the `troupe` executable, whose path is in `$0`. If `troupe` runs from Troupe's
-/// own build tree instead, the script first installs that build into the project's build/troupe.
+/// own build tree instead, the script first installs that build into the project's build/troupe. `$1` is the
+/// value of TROUPE_SANITIZERS.
 constexpr const char* default_build_script = R"sh(set -e
 if [ ! -e build/cmake_install.cmake ]; then
   troupe=${0%/*/*}
@@ -50,14 +52,16 @@ if [ ! -e build/cmake_install.cmake ]; then
     [ ! -e "$file" ] || choose_compiler=$file
   done
   cmake -S . -B build -Dtroupe_ROOT="$troupe" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
-    -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$choose_compiler"
+    -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$choose_compiler" -DTROUPE_SANITIZERS:BOOL="$1"
 fi
+grep -qx "TROUPE_SANITIZERS:BOOL=$1" build/CMakeCache.txt || cmake -S . -B build -DTROUPE_SANITIZERS:BOOL="$1"
 cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}")sh";
 
 struct dev_options {
   std::string directory = ".";
   std::string build_script = default_build_script;
   std::vector<std::pair<std::string, std::string>> calls;  // Pairs of method name and JSON parameters.
+  bool omits_sanitizers = false;
   caller_options caller;
   start_options start;
 };
@@ -120,6 +124,15 @@ std::vector<std::string> nodes_to_restart(const local::local_cluster& cluster,
   return names;
 }
 
+/// Returns the package that the default build lacks for the sanitizers, or an empty string.
+std::string find_missing_sanitizer_package() {
+  constexpr std::string_view prefix = "TROUPE_MISSING_SANITIZER_PACKAGE:INTERNAL=";
+  std::ifstream cache("build/CMakeCache.txt");
+  for (std::string line; std::getline(cache, line);)
+    if (line.starts_with(prefix)) return line.substr(prefix.size());
+  return "";
+}
+
 class dev_loop {
  public:
   dev_loop(const common_options& common, const dev_options& options) : common_(common), options_(options) {}
@@ -146,8 +159,12 @@ class dev_loop {
     try {
       report_event("building", "building");
       const auto start_time = runtime::now();
-      value_or_throw(run_subprocess("/bin/sh", {"-c", options_.build_script, self_path_},
-                                    [this] { return interrupt_guard_.should_continue(); }));
+      value_or_throw(run_subprocess(
+          "/bin/sh", {"-c", options_.build_script, self_path_, options_.omits_sanitizers ? "OFF" : "ON"},
+          [this] { return interrupt_guard_.should_continue(); }));
+      if (const auto package = find_missing_sanitizer_package(); !package.empty())
+        report_event("warning", "built without AddressSanitizer and UBSan; install the package " + package +
+                                    " and delete build/, or pass --no-sanitizers");
       const auto build_summary =
           "built in " + format_fixed(to_seconds(runtime::now() - start_time), 1) + " s, ";
       const auto file = value_or_throw(local::read_cluster_file("."));
@@ -268,6 +285,8 @@ void add_dev_command(command_line& cli) {
       ->add_option("--build", options->build_script,
                    "shell command that builds the project (default: CMake, into ./build)")
       ->type_name("COMMAND");
+  command->add_flag("--no-sanitizers", options->omits_sanitizers, "build without AddressSanitizer and UBSan")
+      ->excludes("--build");
   command
       ->add_option("--call", options->calls,
                    "call to send repeatedly during restarts, to detect failures (default: readOnly methods, "
