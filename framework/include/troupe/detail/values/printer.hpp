@@ -105,7 +105,8 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& s
 
 template <troupe::detail::generated_type T>
 struct fmt::formatter<T, char> : fmt::formatter<fmt::string_view> {
-  auto format(const T& value, fmt::format_context& context) const {
+  template <class Context>
+  auto format(const T& value, Context& context) const {
     return fmt::formatter<fmt::string_view>::format(troupe::detail::value_printer::format(value), context);
   }
 };
