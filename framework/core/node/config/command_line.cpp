@@ -139,6 +139,11 @@ result<void> check_extras(const std::vector<std::string>& extras, const program_
 result<options_file> collect_assignments(const raw_arguments& raw, const program_options* program) {
   auto all = raw.config_path.empty() ? options_file() : parse_options_file(raw.config_path, program);
   if (!all) return all;
+  if (program != nullptr)
+    for (const auto& entry : program->entries())
+      if (const std::string variable(entry.variable); !variable.empty() && !getenv_or_empty(variable).empty())
+        all->program_assignments.push_back(
+            {std::string(entry.spec.name), getenv_or_empty(variable), "", variable});
   std::ranges::copy(raw.program_assignments, std::back_inserter(all->program_assignments));
   std::ranges::copy(raw.node_assignments, std::back_inserter(all->node_assignments));
   for (const auto& argument : raw.services) {
@@ -158,12 +163,16 @@ result<void> apply_program_options(const std::vector<option_assignment>& assignm
     if (auto status = entry->spec.set(entry->target, assignment.value, assignment.display_name); !status)
       return error{status.error().code, assignment.location + status.error().message};
   }
-  for (const auto& [spec, target, requirement] : program.entries())
+  for (const auto& [spec, target, requirement, variable] : program.entries())
     if (requirement == program_options::presence::required &&
         std::ranges::count(assignments, spec.name, &option_assignment::name) == 0)
       return command_line_error("missing required option " +
                                 format_option_name(spec.name, spelling::command_line) + ": " +
                                 std::string(spec.description));
+  for (const auto& [variable, target, description] : program.secrets())
+    if ((*target = getenv_or_empty(std::string(variable))).empty())
+      return command_line_error("missing environment variable " + std::string(variable) + ": " +
+                                std::string(description));
   return {};
 }
 

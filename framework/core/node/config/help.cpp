@@ -69,8 +69,11 @@ void append_program_options(std::string& out, const program_options& program_opt
         format_option_name(entry.spec.name, spelling::command_line) +
             (is_flag ? "" : " " + std::string(placeholder(entry.spec))),
         describe_option(entry.spec, is_required || is_flag ? "" : entry.spec.format_value(entry.target)) +
-            (is_required ? " Required." : ""));
+            (is_required ? " Required." : "") +
+            (entry.variable.empty() ? "" : " Environment variable: " + std::string(entry.variable) + "."));
   }
+  for (const auto& secret : program_opts.secrets())
+    append_entry(out, "$" + std::string(secret.variable), std::string(secret.description) + " Required.");
   const auto& positional = program_opts.positional();
   if (positional.target != nullptr)
     append_entry(out, std::string(positional.value_name), std::string(positional.description));

@@ -52,6 +52,18 @@ class program_options {
   program_options& add_required(std::string_view name, Value& target, std::string_view help) {
     return add_required(name, target, any_value(), help);
   }
+  /// Lets the environment `variable` set the option that was added last. It overrides the configuration file,
+  /// but not the command line. REQUIRES: an option has been added.
+  program_options& from_environment(std::string_view variable) {
+    entries_.back().variable = variable;
+    return *this;
+  }
+  /// Declares a secret, such as an API key, which only the environment `variable` can set. The program does
+  /// not start if that is missing or empty. Troupe never prints its value.
+  program_options& add_secret(std::string_view variable, std::string& target, std::string_view help) {
+    secrets_.push_back({variable, &target, help});
+    return *this;
+  }
   /// Collects the positional arguments in `target`, in order. `value_name` is their placeholder in --help,
   /// such as "FILE...". Unless this is called, positional arguments are an error.
   program_options& add_positional(std::string_view value_name, std::vector<std::string>& target,
@@ -64,7 +76,14 @@ class program_options {
     option spec;
     void* target = nullptr;
     presence requirement = presence::optional;
+    std::string_view variable{};  // in the environment; may be empty
   };
+  struct secret {
+    std::string_view variable;
+    std::string* target;
+    std::string_view description;
+  };
+  const std::vector<secret>& secrets() const { return secrets_; }
   const std::string& description() const { return description_; }
   const std::vector<entry>& entries() const { return entries_; }
   /// Returns the option with the given name, or null.
@@ -84,6 +103,7 @@ class program_options {
 
   std::string description_;
   std::vector<entry> entries_;
+  std::vector<secret> secrets_;
   positional_args positional_;
 };
 

@@ -60,4 +60,23 @@ TEST_CASE("an OTLP endpoint in the environment is ignored with the name of the c
   CHECK(warnings[0].find("link it with troupe::monitoring") != std::string::npos);
 }
 
+TEST_CASE("a program's option and its secret can come from the environment") {
+  unsigned shard = 0;
+  std::string key = "default-key";
+  program_options program;
+  program.add_required("shard", shard, "The shard.").from_environment("TEST_SHARD");
+  program.add_secret("TEST_KEY", key, "The API key.");
+  const auto read = [&program](std::vector<const char*> arguments) {
+    arguments.insert(arguments.begin(), "program");
+    return read_command_line(static_cast<int>(arguments.size()), arguments.data(), {}, &program);
+  };
+  CHECK(read({"--help"}).value().help.find("default-key") == std::string::npos);
+  ::setenv("TEST_SHARD", "3", 1);
+  CHECK(read({}).error().message.find("missing environment variable TEST_KEY") != std::string::npos);
+  ::setenv("TEST_KEY", "k1", 1);
+  CHECK((read({}) && shard == 3 && key == "k1"));
+  CHECK((read({"--shard", "4"}) && shard == 4));
+  for (const auto* const variable : {"TEST_SHARD", "TEST_KEY"}) ::unsetenv(variable);
+}
+
 }  // namespace
