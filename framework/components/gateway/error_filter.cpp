@@ -48,8 +48,9 @@ call_error error_filter::apply(call_error failure) const {
     failure.hint.clear();
     return failure;
   }
-  // A denial is an ordinary outcome, and the node that decided it has logged it.
-  if (failure.code != code::permission_denied && failure.code != code::unauthenticated)
+  // A denial is an ordinary outcome, and the node that decided it has logged it. A typed error is part of
+  // the method's contract.
+  if (failure.code != code::permission_denied && failure.code != code::unauthenticated && !failure.details)
     (*log_)(escape_log_entry(failure.explain()));
   call_error minimal;
   minimal.code = failure.code;

@@ -36,6 +36,7 @@ void unsent_call::report_if_dropped() const noexcept {
 void unsent_call::set_timeout(duration limit) { get().spec.traits.timeout = limit; }
 void unsent_call::set_node(node_id node) { get().spec.pinned_node = node; }
 void unsent_call::set_broadcast() { get().replica_calls = std::make_unique<std::vector<call_ptr>>(); }
+void unsent_call::set_forwards_errors() { get().forwards_errors = true; }
 void unsent_call::set_criticality(rpc::criticality value) { get().spec.traits.criticality = value; }
 void unsent_call::set_user(const end_user& user) { get().set_user(user); }
 
@@ -157,7 +158,11 @@ void finished_call::require_results() const {
 }
 
 void finished_call::throw_if_failed() const {
-  if (!*this) throw call_failed(error());
+  if (*this) return;
+  const auto& failure = error();
+  if (call_->forwards_errors && failure.is_message_public)
+    throw application_error(failure.code, failure.message, failure.details);
+  throw call_failed(failure);
 }
 
 }  // namespace troupe::detail

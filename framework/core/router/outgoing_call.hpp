@@ -75,6 +75,7 @@ class outgoing_call final : public runtime::completed_call, public subject_sourc
   std::atomic<bool> is_finished{false};
   /// True if client interceptors are waiting for the outcome, which they get before the caller does.
   bool is_intercepted = false;
+  bool forwards_errors = false;  // see `call::forward_errors`
   /// The index of the call's router, plus 1. The channel sets it when the call is first submitted or
   /// cancelled.
   std::atomic<std::uint8_t> router_number{0};

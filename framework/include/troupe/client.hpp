@@ -221,6 +221,13 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
     return std::move(*this);
   }
 
+  /// If the called handler fails with a message of its own, the call throws it as an `application_error`
+  /// instead of `call_failed`. Unless it is caught, a gateway's client then sees that message.
+  [[nodiscard]] call&& forward_errors()&& {
+    unsent_.set_forwards_errors();
+    return std::move(*this);
+  }
+
   /// Makes the call part of a trace that started outside Troupe. See `trace_context::parse`.
   call&& parent_trace(const trace_context& parent)&& {
     unsent_.set_parent(parent, 0);

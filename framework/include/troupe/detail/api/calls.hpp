@@ -119,6 +119,7 @@ struct unsent_call {
   void set_timeout(duration limit);
   void set_node(node_id node);
   void set_broadcast();
+  void set_forwards_errors();
   void set_criticality(rpc::criticality value);
   void set_cost(double amount, double typical);
   void set_metadata(std::string key, std::string value);
