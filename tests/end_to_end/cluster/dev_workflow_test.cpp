@@ -57,11 +57,11 @@ TEST_CASE("logs filters by age and level and pattern before it takes the last li
   cli.run_ok("up --no-gateway " + cli.hello_path());
   CHECK(contains(cli.run("logs --since 10m").out, "has started"));
   cli.run_ok("kill greeter-1");
-  const std::string old_warning = "2001-01-01 10:00:00.000 warning [n] tea is out\n  and milk\n";
+  const std::string old_warning = "2001-01-01 10:00:00.000Z warning [n] tea is out\n  and milk\n";
   const std::string recent_error =
       R"({"time":"2201-01-01T10:00:00.000000Z","level":"error","message":"fire"})"
       "\n";
-  const std::string recent_info = "2201-02-01 10:00:00.000 info  [n] no error\n";
+  const std::string recent_info = "2201-02-01 10:00:00.000Z info  [n] no error\n";
   cli.directory().write(".troupe/hello/logs/greeter-1.log", old_warning + recent_error + recent_info);
   CHECK(cli.run_ok("logs greeter-1 --level warn").out == old_warning + recent_error);
   CHECK(cli.run_ok("logs greeter-1 --level warn -n 1").out == recent_error);

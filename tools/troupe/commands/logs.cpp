@@ -51,20 +51,19 @@ struct log_line {
   std::string text;
 };
 
-/// Parses the timestamp and level of a log line in text format (local time) or JSON format (UTC). Returns
+/// Parses the timestamp and level of a log line in text or JSON format. Returns
 /// `std::nullopt` if the line has neither format, such as the later lines of a multi-line message or output
 /// that bypassed the logger.
 std::optional<log_header> parse_log_header(const std::string& line) {
   const bool is_json = line.starts_with('{');
-  std::tm calendar_time{.tm_isdst = -1};
+  std::tm calendar_time{};
   const char* rest = ::strptime(line.c_str(), is_json ? R"({"time":"%FT%T.)" : "%F %T.", &calendar_time);
   int millis = 0;
   char level[9] = {};
   if (rest == nullptr ||
-      std::sscanf(rest, is_json ? R"(%3d%*[^,],"level":"%8[a-z])" : "%3d %8[a-z]", &millis, level) != 2)
+      std::sscanf(rest, is_json ? R"(%3d%*[^,],"level":"%8[a-z])" : "%3dZ %8[a-z]", &millis, level) != 2)
     return std::nullopt;
-  const auto second = std::chrono::system_clock::from_time_t(is_json ? ::timegm(&calendar_time)
-                                                                     : std::mktime(&calendar_time));
+  const auto second = std::chrono::system_clock::from_time_t(::timegm(&calendar_time));
   return log_header{second + std::chrono::milliseconds(millis), spdlog::level::from_str(level)};
 }
 

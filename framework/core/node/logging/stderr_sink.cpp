@@ -48,7 +48,7 @@ std::string_view view_of(spdlog::string_view_t text) { return {text.data(), text
 
 /// Formats lines for human readers:
 ///
-///   2026-12-24 14:05:09.123 info  [cart-1 0f3c91d2a7b4e865-1000001] 3 reserved
+///   2026-12-24 14:05:09.123Z info  [cart-1 0f3c91d2a7b4e865-1000001] 3 reserved
 class text_formatter final : public spdlog::formatter {
  public:
   void format(const log_msg& line, spdlog::memory_buf_t& buffer) override {
@@ -65,7 +65,8 @@ class text_formatter final : public spdlog::formatter {
   std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<text_formatter>(); }
 
  private:
-  spdlog::pattern_formatter pattern_{"%Y-%m-%d %H:%M:%S.%e %^%-5l%$ [%n] %v"};
+  spdlog::pattern_formatter pattern_{"%Y-%m-%d %H:%M:%S.%eZ %^%-5l%$ [%n] %v",
+                                     spdlog::pattern_time_type::utc};
 };
 
 /// Formats a time as RFC 3339, in UTC.
