@@ -175,7 +175,7 @@ annotation header @0xe8b14f6a2d97c035 (param, field) :Text;
 # the value must be "content-type", and the result is the content type of a response that is Data.
 
 annotation secret @0xf2a6c48d19e7b053 (param, field, group, union, struct) :Void;
-# Hides a field when its struct is formatted or logged. It can mark a parameter, a result, or a field at any depth. If
+# Hides a field when its struct is formatted, logged or inspected. It can mark a parameter, a result, or a field at any depth. If
 # it marks a struct, all fields of that struct are hidden. See framework/docs/guides/values.md.
 
 annotation optional @0xa41c7e93d5b2f086 (param, field) :Void;

@@ -52,6 +52,8 @@ class json_encoder {
   /// Makes the encoder treat null pointer fields that have a default like those that have none.
   void omit_pointer_defaults() { writes_pointer_defaults_ = false; }
 
+  void hide_secrets() { hides_secrets_ = true; }
+
   /// Returns `value` as JSON text. Throws `kj::Exception` if the value is malformed or exceeds a size limit.
   /// REQUIRES: `type` is not opaque.
   std::string encode(const value_reader& value, capnp::Type type) && {
@@ -258,6 +260,7 @@ class json_encoder {
       const auto [field, output] = fields_[first + index];
       write_key(json_name(field.getProto()));
       if (output == field_output::null) return append("null");
+      if (hides_secrets_ && is_secret(field)) return append(R"("<secret>")");
       if (output == field_output::default_value) open_defaults_.push_back(innermost_type(field.getType()));
       write(reader.get(field), field.getType(), {indent, true});
       if (output == field_output::default_value) open_defaults_.pop_back();
@@ -329,6 +332,7 @@ class json_encoder {
   }
 
   layout style_;
+  bool hides_secrets_ = false;
   bool writes_pointer_defaults_ = true;
   std::vector<capnp::Type>
       open_defaults_;  // The types of the defaults that are being written, without lists.
@@ -370,6 +374,15 @@ result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type typ
   return catch_encoding_errors([&] {
     const auto value = read_pointer(item, type);
     return json_encoder(json_encoder::layout::single_line, item.targetSize(), max_bytes).encode(value, type);
+  });
+}
+
+result<std::string> to_redacted_json(capnp::AnyPointer::Reader value, capnp::Type type) {
+  if (is_opaque(type)) return std::string("null");
+  return catch_encoding_errors([&] {
+    json_encoder encoder(json_encoder::layout::single_line, value.targetSize(), std::nullopt);
+    encoder.hide_secrets();
+    return std::move(encoder).encode(read_pointer(value, type), type);
   });
 }
 

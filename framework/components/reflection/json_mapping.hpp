@@ -49,6 +49,9 @@ capnp::DynamicValue::Reader read_pointer(capnp::AnyPointer::Reader pointer, capn
 /// That is the case for Void and for pointers, except for a wrapper that is not optional.
 bool is_nullable_member(capnp::StructSchema::Field member);
 
+/// Like `to_json_line`, but writes "<secret>" for each field that `is_secret`.
+result<std::string> to_redacted_json(capnp::AnyPointer::Reader value, capnp::Type type);
+
 /// Returns a field's default value as JSON, as the schema spells it out: the defaults of nested pointer
 /// fields are not added. Fails as `to_json_line` does. REQUIRES: the field is neither opaque nor a member of
 /// a union.

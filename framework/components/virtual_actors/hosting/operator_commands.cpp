@@ -8,10 +8,10 @@
 #include <kj/encoding.h>
 
 #include <troupe/offload.hpp>
-#include <troupe/reflection/json.hpp>
 
 #include "base/escape.hpp"
 #include "reflection/fields/marked_field.hpp"
+#include "reflection/json_mapping.hpp"
 #include "virtual_actors/hosting/stored_json.hpp"
 #include "wire/text.hpp"
 
@@ -313,7 +313,7 @@ task<> inspect_actor(activation_manager& manager, ActorAdmin::InspectParams::Rea
   const auto actor = co_await load_saved(runtime, params.getKey());
   // The state can be megabytes in size, so convert it on the thread pool.
   const auto convert = [state = actor.head.state, schema = *runtime.actors.state] {
-    return reflection::to_json_text(state.get().getAs<capnp::DynamicStruct>(schema));
+    return reflection::to_redacted_json(state.get(), schema);
   };
   auto json = detail::unwrap(co_await on_pool(convert));
   for (const auto& collection : wire::collections_of(*runtime.actors.state)) {

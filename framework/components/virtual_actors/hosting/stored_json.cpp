@@ -1,8 +1,8 @@
 #include "virtual_actors/hosting/stored_json.hpp"
 
-#include <troupe/reflection/json.hpp>
 #include <troupe/topics.troupe.hpp>
 
+#include "reflection/json_mapping.hpp"
 #include "virtual_actors/records/entries.hpp"
 #include "virtual_actors/records/stored_row.hpp"
 #include "wire/text.hpp"
@@ -12,7 +12,7 @@ namespace troupe::virtual_actors {
 namespace {
 
 std::string json_or_throw(capnp::AnyPointer::Reader value, capnp::Type type) {
-  const auto text = reflection::to_json_line(value, type);
+  const auto text = reflection::to_redacted_json(value, type);
   if (!text) KJ_FAIL_REQUIRE(text.error().message.c_str());
   return *text;
 }
@@ -39,8 +39,9 @@ result<std::string> item_to_json(const storage::entry& item, const wire::collect
     const auto value = collection.value.isStruct()
                            ? parsed->get()
                            : detail::pointer_at(parsed->get().getAs<capnp::AnyStruct>(), 0);
-    text = key_to_json(key_of_item(item.name), collection) +
-           ", \"value\": " + json_or_throw(value, collection.value);
+    text =
+        key_to_json(key_of_item(item.name), collection) + ", \"value\": " +
+        (reflection::is_secret(collection.field) ? R"("<secret>")" : json_or_throw(value, collection.value));
     for (const auto type : message_types) {
       const auto message = value.getAs<topics::zero_copy::RetainedMessage>().getMessage();
       if (message.getTypeId() != type.getProto().getId()) continue;

@@ -18,17 +18,6 @@ namespace troupe::idl_check {
 
 namespace {
 
-/// Returns true if the field, its containing struct, its type or its element type has `$Troupe.secret`.
-bool is_secret(capnp::StructSchema::Field field) {
-  const auto is_marked = [](const auto& declaration) {
-    return wire::find_annotation(declaration.getProto().getAnnotations(), wire::secret_annotation.id)
-        .has_value();
-  };
-  const auto type = reflection::innermost_type(field.getType());
-  return is_marked(field) || is_marked(field.getContainingStruct()) ||
-         (type.isStruct() && is_marked(type.asStruct()));
-}
-
 capnp::AnyStruct::Reader retention_of(capnp::StructSchema::Field field) {
   return wire::find_annotation(field.getProto().getAnnotations(), wire::retention_annotation.id)
       .value_or(capnp::schema::Value::Reader());
@@ -366,7 +355,8 @@ void type_changes::compare_slots(const std::string& location, const slot& before
                                   : change{breaks::nothing, no_party, location,
                                            "added to the .proto file again, as " + after.name});
   if (before.name != after.name) add(breaks::source, location, "renamed to " + after.name);
-  if (old_type.which() == new_type.which() && is_secret(before.field) && !is_secret(after.field))
+  if (old_type.which() == new_type.which() && reflection::is_secret(before.field) &&
+      !reflection::is_secret(after.field))
     changes_.push_back(
         {breaks::behaviour, no_party, location, "no longer marked as secret: logs can contain its value"});
   if (retention_of(before.field) != retention_of(after.field)) {

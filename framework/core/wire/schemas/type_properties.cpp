@@ -100,4 +100,14 @@ std::string fields_text(capnp::StructSchema type) {
   return "(" + text + ")";
 }
 
+bool is_secret(capnp::StructSchema::Field field) {
+  const auto is_marked = [](const auto& declaration) {
+    return wire::find_annotation(declaration.getProto().getAnnotations(), wire::secret_annotation.id)
+        .has_value();
+  };
+  const auto type = innermost_type(field.getType());
+  return is_marked(field) || is_marked(field.getContainingStruct()) ||
+         (type.isStruct() && is_marked(type.asStruct()));
+}
+
 }  // namespace troupe::reflection

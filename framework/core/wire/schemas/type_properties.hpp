@@ -44,4 +44,7 @@ std::string path_of(capnp::Schema type);
 /// Formats the fields of a struct as a parameter list, such as "(user :Text, count :UInt32)".
 std::string fields_text(capnp::StructSchema type);
 
+/// Returns true if the field, its containing struct, its type or its element type has `$Troupe.secret`.
+bool is_secret(capnp::StructSchema::Field field);
+
 }  // namespace troupe::reflection
