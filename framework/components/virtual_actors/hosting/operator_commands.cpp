@@ -149,7 +149,8 @@ void write_pending_item(const runtime_context& runtime, const storage::entry& st
     item.setLastError(parsed ? parsed->retry.last_error : parsed.error().message);
   };
   const auto kind = kind_of_entry(stored.name);
-  item.setKey(format_actor_key(runtime.key_type, stored.key));
+  const auto key = format_actor_key(runtime.key_type, stored.key);
+  wire::fill(item.initKey(wire::size_of(key)), key);
   item.setDead(stored.due == dead_letter_due);
   if (stored.due < waiting_due) item.setDueInMicros(stored.due - std::min(stored.due, runtime.store_time()));
   if (kind == entry_kind::reminder) {
@@ -357,7 +358,8 @@ task<> list_actors(activation_manager& manager, ActorAdmin::ListActorsParams::Re
   });
   auto list = results.initActors(static_cast<capnp::uint>(rows.size()));
   for (capnp::uint i = 0; i < list.size(); ++i) {
-    list[i].setKey(format_actor_key(runtime.key_type, rows[i].key));
+    const auto key = format_actor_key(runtime.key_type, rows[i].key);
+    wire::fill(list[i].initKey(wire::size_of(key)), key);
     write_row_summary(runtime, rows[i], list[i]);
   }
 }
