@@ -13,7 +13,8 @@ spec:
   selector:
     {{- include "troupe.selectorLabels" $object | nindent 4 }}
   ports:
-    - name: {{ empty .Values.gateway.tlsSecretName | ternary "http" "https" }}
+    # A new name would remove the running pods from the Service, even if the new ones never start.
+    - name: gateway
       port: {{ .Values.gateway.service.port }}
       targetPort: gateway
       protocol: TCP
