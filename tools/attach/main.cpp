@@ -116,6 +116,12 @@ class attach_program {
     if (const auto protos = read_protos(config_); !protos) throw start_error(protos.error());
   }
 
+  /// A command that only makes calls, such as a batch job, need not listen.
+  bool is_finished_job() {
+    return !config_.outbound.empty() && state_.process &&
+           state_.process->exit_reason() == "exited with code 0";
+  }
+
   /// Returns when the node hosts the server's services.
   void attach(const node& own_node) {
     check_options();
@@ -125,7 +131,9 @@ class attach_program {
       return result<void>();
     });
     while (!state_.monitor->has_attached()) {
-      if (const auto reason = access.shutdown_reason(); !reason.empty()) throw std::runtime_error(reason);
+      const auto reason = access.shutdown_reason();
+      if (!reason.empty() && is_finished_job()) return;
+      if (!reason.empty()) throw std::runtime_error(reason);
       runtime::sleep_for(20ms);
     }
   }
