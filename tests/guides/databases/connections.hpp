@@ -72,20 +72,34 @@ class http_client {
   bool is_reusable() const { return true; }  // libcurl reconnects by itself
   void cancel() { is_cancelled_ = true; }
 
-  std::string get(const std::string& url) {
+  struct response {
+    long status = 0;
     std::string body;
+  };
+
+  /// Each of `headers` is a line such as "Idempotency-Key: 7". Throws if no response arrives.
+  response send(const std::string& verb, const std::string& url, const std::vector<std::string>& headers,
+                const std::string& body) {
+    std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> lines(nullptr, curl_slist_free_all);
+    for (const auto& line : headers) lines.reset(curl_slist_append(lines.release(), line.c_str()));
+    response received;
     CURL* const curl = handle_.get();
+    curl_easy_reset(curl);  // keeps the open connections
     curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, verb.c_str());
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, lines.get());
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
+    if (verb != "GET") curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body.data());
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, troupe::remaining_job_time().count());
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, append);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &body);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &received.body);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, should_abort);
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, this);
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
     if (const auto status = curl_easy_perform(curl)) throw std::runtime_error(curl_easy_strerror(status));
-    return body;
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &received.status);
+    return received;
   }
 
  private:

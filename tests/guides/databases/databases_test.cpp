@@ -54,7 +54,10 @@ class user_service final : public UsersService {
 class page_service final : public PagesService {
  public:
   troupe::task<std::string> fetch(troupe::context& ctx, std::string url) override {
-    co_return co_await web_.run(ctx, &http_client::get, url);
+    const std::vector<std::string> headers{"Accept: */*"};
+    const auto response = co_await web_.run(ctx, &http_client::send, "GET", url, headers, "");
+    if (response.status != 200) throw std::runtime_error("HTTP status " + std::to_string(response.status));
+    co_return response.body;
   }
 
  private:
