@@ -55,6 +55,7 @@ nav:
       - guides/stored-data.md
       - guides/exactly-once.md
       - guides/durable-messages.md
+      - guides/multi-step-processes.md
       - guides/actor-streams.md
       - guides/topics.md
       - guides/reminders.md

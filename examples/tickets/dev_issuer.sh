@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# A stand-in for an identity provider, for development only. It keeps its files in ./rides-issuer.
+# A stand-in for an identity provider, for development only. It keeps its files in ./tickets-issuer.
 #
 #   dev_issuer.sh init                  creates an RSA key, and the JWKS file for the gateway
 #   dev_issuer.sh token USER ROLE...    prints a JWT that is valid for one hour
 set -euo pipefail
 
-directory=rides-issuer
+directory=tickets-issuer
 
 base64url() { basenc --base64url --wrap 0 | tr -d =; }
 
@@ -21,7 +21,7 @@ create_key() {
 print_token() {
   local header claims signature
   header=$(printf '{"alg": "RS256", "kid": "dev"}' | base64url)
-  claims=$(jq -cjn '{iss: "https://id.rides.example/", aud: "rides", exp: (now + 3600 | floor),
+  claims=$(jq -cjn '{iss: "https://id.tickets.example/", aud: "tickets", exp: (now + 3600 | floor),
                      sub: $ARGS.positional[0], roles: $ARGS.positional[1:]}' --args "$@" | base64url)
   signature=$(printf %s "$header.$claims" | openssl dgst -sha256 -sign "$directory/key.pem" | base64url)
   echo "$header.$claims.$signature"
