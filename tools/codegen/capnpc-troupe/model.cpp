@@ -62,7 +62,7 @@ class schema_reader {
     for (const auto node : request.getNodes()) loader_.load(node);
     for (const auto node : request.getNodes())
       if (node.isInterface() && has(node.getAnnotations(), wire::service_annotation.id))
-        for (const auto id : lineage(node.getId())) served_.insert(id);
+        for (const auto id : names_.lineage(node.getId())) served_.insert(id);
     for (const auto file : request.getRequestedFiles()) read_file(file);
   }
 
@@ -84,20 +84,6 @@ class schema_reader {
     const auto path =
         names_.file_of(id) != 0 ? names_.path(id) : names_.path(parent) + "." + value_names_.local_name(id);
     report(value_names_.file_of(id), member.empty() ? path : path + "." + member, problem);
-  }
-
-  // Returns the interface and its ancestors in depth-first order, without duplicates.
-  std::vector<std::uint64_t> lineage(std::uint64_t id) const {
-    std::vector<std::uint64_t> ids;
-    append_lineage(id, ids);
-    return ids;
-  }
-
-  void append_lineage(std::uint64_t id, std::vector<std::uint64_t>& ids) const {
-    if (std::find(ids.begin(), ids.end(), id) != ids.end()) return;
-    ids.push_back(id);
-    for (const auto superclass : names_.node(id).getInterface().getSuperclasses())
-      append_lineage(superclass.getId(), ids);
   }
 
   void read_file(schema::CodeGeneratorRequest::RequestedFile::Reader file) {
@@ -135,7 +121,7 @@ class schema_reader {
     const auto id = node.getId();
     const declaration decl{names_.file_of(id), names_.path(id)};
     if (!has(node.getAnnotations(), wire::service_annotation.id)) return check_non_service(node, decl);
-    const auto interface_ids = lineage(id);
+    const auto interface_ids = names_.lineage(id);
     bool is_generic = false;
     for (const auto ancestor : interface_ids) {
       if (!names_.node(ancestor).getIsGeneric()) continue;
@@ -367,8 +353,8 @@ class schema_reader {
       add(names_.node(id).getAnnotations(), {names_.file_of(id), names_.path(id)});
     };
     if (!add(proto.getAnnotations(), decl)) add_interface(owner.getId());
-    for (const auto derived : lineage(service)) {
-      const auto bases = lineage(derived);
+    for (const auto derived : names_.lineage(service)) {
+      const auto bases = names_.lineage(derived);
       if (derived != owner.getId() && std::find(bases.begin(), bases.end(), owner.getId()) != bases.end())
         add_interface(derived);
     }

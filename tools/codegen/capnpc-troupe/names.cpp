@@ -144,4 +144,15 @@ std::string node_names::value_namespace(std::uint64_t file) const {
   return declared + (declared.empty() ? "" : "::") + std::string(imported_namespace);
 }
 
+std::vector<std::uint64_t> node_names::lineage(std::uint64_t id) const {
+  std::vector<std::uint64_t> ids;
+  const auto append = [&](const auto& self, std::uint64_t next) -> void {
+    if (std::ranges::count(ids, next) > 0) return;
+    ids.push_back(next);
+    for (const auto superclass : node(next).getInterface().getSuperclasses()) self(self, superclass.getId());
+  };
+  append(append, id);
+  return ids;
+}
+
 }  // namespace troupe::capnpc

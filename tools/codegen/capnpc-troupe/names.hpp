@@ -9,6 +9,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <capnp/schema-loader.h>
 #include <capnp/schema.capnp.h>
@@ -69,6 +70,8 @@ class node_names {
   std::uint64_t file_of(std::uint64_t id) const;
   /// Returns the schema name relative to its file, such as "Outer.Inner".
   std::string path(std::uint64_t id) const;
+  /// Returns an interface and its ancestors in depth-first order, without duplicates.
+  std::vector<std::uint64_t> lineage(std::uint64_t id) const;
   /// Returns the unqualified C++ name, such as "Inner". `$Cxx.name` is applied.
   std::string unqualified(std::uint64_t id) const;
   /// Returns the C++ name of a nested type, concatenated with those of its enclosing types: "OuterInner".
