@@ -29,7 +29,9 @@ call_record& unsent_call::get() const {
 }
 
 void unsent_call::report_if_dropped() const noexcept {
-  if (call.use_count() == 1 && call->started == time_point{}) report_dropped_work("a call");
+  if (discard_scope::is_open()) call->is_discarded = true;
+  if (call.use_count() == 1 && !call->is_discarded && call->started == time_point{})
+    report_dropped_work("a call");
 }
 
 // NOLINTBEGIN(readability-make-member-function-const): the setters change the call that this object owns

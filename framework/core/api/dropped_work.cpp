@@ -25,6 +25,8 @@ std::string describe_drop(const char* work) {
 discard_scope::discard_scope() noexcept { ++open_discard_scopes; }
 discard_scope::~discard_scope() { --open_discard_scopes; }
 
+bool discard_scope::is_open() { return open_discard_scopes > 0; }
+
 void task_promise_base::destroy_unfinished(std::coroutine_handle<> frame) const {
   if (!started_) report_dropped_work("a task");
   const discard_scope scope;

@@ -75,6 +75,8 @@ class outgoing_call final : public runtime::completed_call, public subject_sourc
   std::atomic<bool> is_finished{false};
   /// True if client interceptors are waiting for the outcome, which they get before the caller does.
   bool is_intercepted = false;
+  /// True if a copy of the unsent call was discarded or stored as a message, which excuses the other copies.
+  std::atomic<bool> is_discarded{false};
   bool forwards_errors = false;  // see `call::forward_errors`
   /// The index of the call's router, plus 1. The channel sets it when the call is first submitted or
   /// cancelled.

@@ -64,6 +64,8 @@ class discard_scope {
   discard_scope() noexcept;
   discard_scope(const discard_scope&) = delete;
   ~discard_scope();
+
+  static bool is_open();
 };
 
 /// True for a result that holds the outcomes of several operations, whose failures must not go unnoticed.
