@@ -31,7 +31,8 @@ call_record& unsent_call::get() const {
 void unsent_call::report_if_dropped() const noexcept {
   if (discard_scope::is_open()) call->is_discarded = true;
   if (call.use_count() == 1 && !call->is_discarded && call->started == time_point{})
-    report_dropped_work("a call");
+    report_dropped_work("a call to " + std::string(call->spec.service_name) + "." +
+                        std::string(call->spec.method_name));
 }
 
 // NOLINTBEGIN(readability-make-member-function-const): the setters change the call that this object owns
@@ -92,6 +93,7 @@ void cancel(call_ptr call, const channel_ptr& channel) { channel->cancel(std::mo
 
 void call_awaiter::await_suspend(awaiting_coroutine handler) {
   auto& outgoing = unsent_.get();
+  if (handler.owner != nullptr) context_access::throw_if_work_was_dropped(*handler.owner);
   if (const auto* const ctx = handler.cancellation; ctx != nullptr && ctx->cancelled())
     is_too_late_ = ctx->deadline() == never || ctx->deadline() <= runtime::now();
   outgoing.completion_queue = runtime::run_queue::current();

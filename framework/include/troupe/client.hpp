@@ -85,6 +85,10 @@ class response : public detail::finished_call {
   value_type value_{};
 };
 
+// The value of a successful zero-copy call is a `response` too.
+template <class T>
+inline constexpr bool detail::holds_outcomes<response<T>> = !detail::zero_copy_type<T>;
+
 /// The outcome of `call::broadcast`. It converts to true if there was at least one replica and all replicas
 /// succeeded. `error` returns the error of the first replica that failed, with a message that counts the
 /// failures, or UNAVAILABLE if there was no replica. See framework/docs/guides/broadcast.md.
@@ -171,12 +175,12 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   /// Sets the timeout for the whole call, including retries, and overrides `$Troupe.timeout` and the
   /// traffic policy. The maximum is 24 hours. A deadline inherited from a handler's context still applies if
   /// it is earlier.
-  call&& timeout(saturated_duration limit)&& {
+  [[nodiscard]] call&& timeout(saturated_duration limit)&& {
     unsent_.set_timeout(limit);
     return std::move(*this);
   }
   /// Pins the call to one node, bypassing load balancing.
-  call&& to_node(node_id node)&& {
+  [[nodiscard]] call&& to_node(node_id node)&& {
     unsent_.set_node(node);
     return std::move(*this);
   }
@@ -189,7 +193,7 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   }
   /// Sets the call's criticality for load shedding. It overrides both `$Troupe.criticality` and the
   /// criticality inherited from a handler's context.
-  call&& criticality(rpc::criticality value)&& {
+  [[nodiscard]] call&& criticality(rpc::criticality value)&& {
     unsent_.set_criticality(value);
     return std::move(*this);
   }
@@ -197,18 +201,18 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   /// `cost(rows, 100)`. The ratio is bounded by 1/64 and 64, and counts as 1 unless both numbers are
   /// positive. It overrides `$Troupe.cost`. Replicas ignore it if this node has a client or operator
   /// certificate. See framework/docs/guides/call-cost.md.
-  call&& cost(double amount, double typical)&& {
+  [[nodiscard]] call&& cost(double amount, double typical)&& {
     unsent_.set_cost(amount, typical);
     return std::move(*this);
   }
   /// Adds a metadata entry, which the handler reads with `context::metadata`. It overrides an entry with the
   /// same key that was set on the stub.
-  call&& metadata(std::string key, std::string value)&& {
+  [[nodiscard]] call&& metadata(std::string key, std::string value)&& {
     unsent_.set_metadata(std::move(key), std::move(value));
     return std::move(*this);
   }
   /// Adds several entries, which may repeat a key. They override all earlier entries with the same keys.
-  call&& metadata(metadata_list entries)&& {
+  [[nodiscard]] call&& metadata(metadata_list entries)&& {
     unsent_.set_metadata(std::move(entries));
     return std::move(*this);
   }
@@ -216,7 +220,7 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   /// Makes the call for `user`, which the handler reads with `context::user`. It replaces the user inherited
   /// from a handler's context. The call fails with INVALID_ARGUMENT if `user` is invalid, and with
   /// PERMISSION_DENIED if this node has a certificate and no `impersonate` rule of the replica allows it.
-  call&& as_user(const end_user& user)&& {
+  [[nodiscard]] call&& as_user(const end_user& user)&& {
     unsent_.set_user(user);
     return std::move(*this);
   }
@@ -229,19 +233,19 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   }
 
   /// Makes the call part of a trace that started outside Troupe. See `trace_context::parse`.
-  call&& parent_trace(const trace_context& parent)&& {
+  [[nodiscard]] call&& parent_trace(const trace_context& parent)&& {
     unsent_.set_parent(parent, 0);
     return std::move(*this);
   }
   /// Makes the call a child of a custom span, instead of the server span of the handler's request.
-  call&& parent_span(const trace_span& parent)&& {
+  [[nodiscard]] call&& parent_span(const trace_span& parent)&& {
     unsent_.set_parent(parent.origin_, parent.id_);
     return std::move(*this);
   }
 
   /// Sets a callback that is given the size of a large response as it starts to arrive, and can fail the call
   /// to avoid buffering it. Intended for proxies, which must bound the total memory of many calls.
-  call&& limit_memory(size_admission admit)&& {
+  [[nodiscard]] call&& limit_memory(size_admission admit)&& {
     unsent_.set_memory_limit(std::move(admit));
     return std::move(*this);
   }

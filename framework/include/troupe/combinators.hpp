@@ -51,17 +51,12 @@ using await_result = typename decltype(result_of_awaiting<T>())::type;
 template <class T>
 using await_value = std::conditional_t<std::is_void_v<await_result<T>>, std::monostate, await_result<T>>;
 
-/// A `result` or a `response`.
-template <class T>
-concept is_outcome = requires(const T& outcome) {
-  static_cast<bool>(outcome);
-  outcome.error().code;
-};
-
 template <class... T>
-inline constexpr bool holds_outcomes<std::tuple<T...>> = (is_outcome<T> || ...);
+inline constexpr bool holds_outcomes<std::tuple<T...>> = (holds_outcomes<T> || ...);
+template <class... T>
+inline constexpr bool holds_outcomes<std::variant<T...>> = (holds_outcomes<T> || ...);
 template <class T>
-inline constexpr bool holds_outcomes<std::vector<T>> = is_outcome<T>;
+inline constexpr bool holds_outcomes<std::vector<T>> = holds_outcomes<T>;
 
 /// Like `std::ranges::range_value_t`, whose header is slow to compile.
 template <class Range>
@@ -265,6 +260,9 @@ struct when_any_result {
 };
 
 namespace detail {
+
+template <class T>
+inline constexpr bool holds_outcomes<when_any_result<T>> = holds_outcomes<T>;
 
 template <class Variant, class Tasks, std::size_t... Index>
 Variant take_winner(Tasks& tasks, std::size_t winner, std::index_sequence<Index...>) {

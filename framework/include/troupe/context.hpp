@@ -267,7 +267,7 @@ class context {
   /// The waits and calls that a cancellation ends. Owned by the request or by `background_`, and null until
   /// it is needed.
   mutable cancellation_scope* cancellation_scope_ = nullptr;
-  mutable const char* dropped_work_ = nullptr;  // the first work that was destroyed before it had started
+  mutable std::unique_ptr<std::string> dropped_work_;  // describes the first work that never started
 };
 
 /// Gives framework code access to the private members of a `context`. Not part of the public API.
@@ -299,7 +299,7 @@ struct detail::context_access {
 
   static rpc::trace_position trace_position(const context& ctx);
 
-  static void record_dropped_work(const context& ctx, const char* work);
+  static void record_dropped_work(const context& ctx, std::string_view work);
   /// Returns a `std::logic_error` if work was dropped and the request has not failed anyway, or else null.
   static std::exception_ptr find_dropped_work(const context& ctx) {
     return ctx.dropped_work_ != nullptr ? dropped_work_error(ctx) : nullptr;

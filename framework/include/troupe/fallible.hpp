@@ -21,6 +21,9 @@ concept has_co_await_operator = requires(T&& awaitable) {
   std::forward<T>(awaitable).operator co_await();
 };
 
+template <class T>
+inline constexpr bool holds_outcomes<result<T>> = true;
+
 /// Returns the value of a successful outcome, or throws. The other types of outcome have their own overloads,
 /// which argument-dependent lookup finds.
 template <class T>
@@ -34,7 +37,12 @@ struct unwrapping_awaiter : Awaiter {
   using Awaiter::Awaiter;
   explicit unwrapping_awaiter(Awaiter&& awaiter) : Awaiter(std::move(awaiter)) {}
 
-  auto await_resume() { return unwrap(Awaiter::await_resume()); }
+  using value_type = decltype(unwrap(std::declval<Awaiter&>().await_resume()));
+  value_type await_resume() requires(!holds_outcomes<value_type>) { return unwrap(Awaiter::await_resume()); }
+  [[nodiscard("the outcome may be a failure")]] value_type await_resume() requires(
+      holds_outcomes<value_type>) {
+    return unwrap(Awaiter::await_resume());
+  }
 };
 
 }  // namespace detail

@@ -16,6 +16,7 @@
 #include <exception>
 #include <optional>
 #include <stdexcept>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -56,7 +57,7 @@ class handler_scope {
 
 /// Makes the running handler fail, because `work`, such as "a task", is being destroyed and has never
 /// started. Does nothing outside a handler, in a `discard_scope`, or while an exception is propagating.
-void report_dropped_work(const char* work) noexcept;
+void report_dropped_work(std::string_view work) noexcept;
 
 /// The scope in which work that has not started is destroyed on purpose.
 class discard_scope {
@@ -68,7 +69,7 @@ class discard_scope {
   static bool is_open();
 };
 
-/// True for a result that holds the outcomes of several operations, whose failures must not go unnoticed.
+/// True for a value that holds the outcome of an operation, whose failure must not go unnoticed.
 template <class T>
 inline constexpr bool holds_outcomes = false;
 

@@ -130,14 +130,16 @@ TEST_CASE_FIXTURE(misuse_fixture, "a task or call that is never started fails th
     (void)do_nothing();
     co_await sleep(1ms);
   });
-  check_fails("a call was destroyed without", [](context& ctx, misuse_fixture& test) -> task<> {
-    const auto forgotten = test.aide.about(ctx, 0);
-    co_return;
-  });
-  check_fails("a call was destroyed without", [](context& ctx, misuse_fixture& test) -> task<> {
-    const auto forgotten = test.aide.about(ctx, 0).result();
-    co_return;
-  });
+  check_fails("a call to lab.Aide.about was destroyed without",
+              [](context& ctx, misuse_fixture& test) -> task<> {
+                const auto forgotten = test.aide.about(ctx, 0);
+                co_return;
+              });
+  check_fails("a call to lab.Aide.about was destroyed without",
+              [](context& ctx, misuse_fixture& test) -> task<> {
+                const auto forgotten = test.aide.about(ctx, 0).result();
+                co_return;
+              });
 }
 
 TEST_CASE_FIXTURE(misuse_fixture, "work that is discarded or abandoned or unwound is no mistake") {

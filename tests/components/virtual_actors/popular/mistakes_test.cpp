@@ -68,14 +68,15 @@ TEST_CASE("a reminder needs on_reminder") {
 }
 
 TEST_CASE("a turn that never sends its call commits nothing") {
-  check_rolled_back("a call was destroyed without", [](puppet&, context& ctx, std::uint64_t) -> task<> {
+  check_rolled_back("Puppet.run was destroyed without", [](puppet&, context& ctx, std::uint64_t) -> task<> {
     const auto payment = ctx.client<Puppet>().run(ctx, "bank", "charge", 0);
     co_return;
   });
-  check_rolled_back("a call was destroyed without", [](puppet& self, context& ctx, std::uint64_t) -> task<> {
-    (void)ctx.client<Puppet>().run(ctx, "bank", "charge", 0);
-    co_await self.state_.commit();
-  });
+  check_rolled_back("Puppet.run was destroyed without",
+                    [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+                      (void)ctx.client<Puppet>().run(ctx, "bank", "charge", 0);
+                      co_await self.state_.commit();
+                    });
 }
 
 TEST_CASE("a reminder that never sends its call commits nothing") {
@@ -90,7 +91,7 @@ TEST_CASE("a reminder that never sends its call commits nothing") {
     };
     cluster.run("shop", "remind");
     sim.wait(3s);
-    sim.check(cluster.count_of("shop") == 1 && cluster.has_logged("a call was destroyed without"),
+    sim.check(cluster.count_of("shop") == 1 && cluster.has_logged("Puppet.run was destroyed without"),
               "it failed");
   });
 }
