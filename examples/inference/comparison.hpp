@@ -41,7 +41,7 @@ inline void send(const troupe::client<Model>& model, const request& prompt, trou
   ++in_flight;
   model.generate(prompt.prefix, prompt.question, prompt.max_tokens).then([&, arrival](auto reply) {
     const auto first_token_time = troupe::steady_now() - arrival;
-    const bool is_cache_hit = reply && reply.value();
+    const bool is_cache_hit = reply.succeeded() && reply.value();
     const auto on_end = [&, arrival, first_token_time, is_cache_hit](const troupe::call_error* failure) {
       if (failure != nullptr) {
         ++results.failures;

@@ -26,7 +26,7 @@ class payment_service : public PaymentService {
       throw troupe::application_error(troupe::code::invalid_argument, "the amount must be greater than 0");
     const auto verdict = co_await risk_.assess(ctx, cents).result();
     // Return ABORTED, because UNAVAILABLE would mean to the caller that the charge may have been made.
-    if (!verdict && verdict.error().code != troupe::code::resource_exhausted)
+    if (!verdict.succeeded() && verdict.error().code != troupe::code::resource_exhausted)
       throw troupe::application_error(troupe::code::aborted, verdict.error().message);
     const bool is_accepted = verdict.value();  // passes RESOURCE_EXHAUSTED on
     if (!is_accepted)

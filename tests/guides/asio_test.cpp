@@ -49,7 +49,7 @@ TEST_CASE("blocking code: a handler awaits Asio, and Asio code calls a service")
   const auto port = listener.local_endpoint().port();
   troupe::testing::cluster cluster;
   const auto client = cluster.host<prober>(1, executor);
-  const auto on_reply = [&is_open](const auto& reply) { is_open.set_value(reply && *reply); };
+  const auto on_reply = [&is_open](const auto& reply) { is_open.set_value(reply.succeeded() && *reply); };
   auto outcome = is_open.get_future();
 
   client.probe(port).then([executor, on_reply](auto reply) {

@@ -107,11 +107,11 @@ TEST_CASE("middleware: a service needs a token, and every request is logged") {
     sim.add("orders", 1, host_orders);
     const auto orders = sim.client<Orders>();
     const auto denied = orders.place("tea").result().wait();
-    sim.check(!denied && denied.error().code == troupe::code::unauthenticated, "no token");
+    sim.check(!denied.succeeded() && denied.error().code == troupe::code::unauthenticated, "no token");
     sim.check(denied.error().attempts.size() == 1, "the call is not retried");
-    sim.check(!orders.place("tea").metadata("token", "guess").result().wait(), "a wrong token");
+    sim.check(!orders.place("tea").metadata("token", "guess").result().wait().succeeded(), "a wrong token");
     const auto reply = orders.place("tea").metadata("token", "secret").result().wait();
-    sim.check(reply && *reply, "the right token");
+    sim.check(reply.succeeded() && *reply, "the right token");
     sim.check(sim.log().find("store.Orders.place UNAUTHENTICATED in ") != std::string::npos, "the log");
   }));
 }
@@ -119,7 +119,8 @@ TEST_CASE("middleware: a service needs a token, and every request is logged") {
 TEST_CASE("middleware: an interceptor for all services does not block troupe.Admin") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     sim.options.interceptors.server.push_back(std::make_shared<require_token>());
-    sim.check(!sim.host<orders_service>().place("tea").result().wait(), "the service is protected");
+    sim.check(!sim.host<orders_service>().place("tea").result().wait().succeeded(),
+              "the service is protected");
     sim.check(sim.client<troupe::admin::Admin>().members().result().wait(), "troupe up can check readiness");
   }));
 }
@@ -139,10 +140,10 @@ TEST_CASE("middleware: a client interceptor fetches a token, and replaces it onc
     const auto tokens = sim.host<tokens_service>();
     sim.add("orders", 1, host_orders);
     const auto orders = sim.client<Orders>();
-    sim.check(orders.place("tea").result().wait(), "the interceptor adds a token");
+    sim.check(orders.place("tea").result().wait().succeeded(), "the interceptor adds a token");
     sim.check(tokens.issue().result().wait(), "that token is revoked");
-    sim.check(!orders.place("tea").result().wait(), "the cached token is rejected");
-    sim.check(orders.place("tea").result().wait(), "the next call has a new token");
+    sim.check(!orders.place("tea").result().wait().succeeded(), "the cached token is rejected");
+    sim.check(orders.place("tea").result().wait().succeeded(), "the next call has a new token");
   }));
 }
 

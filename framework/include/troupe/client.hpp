@@ -49,6 +49,14 @@ class response : public detail::finished_call {
            detail::zero_copy_type<T>);
   }
 
+  /// If the result is a `bool`, a conversion could be mistaken for it. Use `succeeded` then.
+  explicit operator bool() const {
+    static_assert(!std::is_same_v<T, bool>,
+                  "write reply.succeeded() to test for success, or reply.value() for the result");
+    return succeeded();
+  }
+  bool succeeded() const { return finished_call::operator bool(); }
+
   /// Returns the node that responded or, if none did, the node of the last attempt. Returns an empty id if no
   /// attempt was sent.
   using finished_call::replica;

@@ -18,6 +18,18 @@
 
 namespace troupe {
 
+namespace detail {
+
+template <class Response>
+bool has_succeeded(const Response& reply) {
+  if constexpr (requires { reply.succeeded(); })
+    return reply.succeeded();
+  else
+    return static_cast<bool>(reply);
+}
+
+}  // namespace detail
+
 /// The outcome of `when_quorum`: one optional response for each call, in the same order. An entry is empty if
 /// its call had not completed.
 template <class Response>
@@ -30,11 +42,13 @@ struct [[nodiscard]] quorum_responses : std::vector<std::optional<Response>> {
   }
 
  private:
-  static bool succeeded(const std::optional<Response>& reply) { return reply && *reply; }
+  static bool succeeded(const std::optional<Response>& reply) {
+    return reply && detail::has_succeeded(*reply);
+  }
 
   [[noreturn]] void throw_failure() const {
     for (const auto& reply : *this)
-      if (reply && !*reply) throw call_failed(reply->error());
+      if (reply && !succeeded(reply)) throw call_failed(reply->error());
     throw framework_error(code::unavailable, "a quorum of " + std::to_string(required) + " needs more than " +
                                                  std::to_string(this->size()) + " calls");
   }
@@ -61,10 +75,10 @@ struct quorum {
   std::vector<pending_call> pending;
 
   void record(std::size_t index, Response reply) {
-    if (!reply && failures_allowed == 0)
+    if (!has_succeeded(reply) && failures_allowed == 0)
       is_decided = true;
     else
-      --(reply ? successes_needed : failures_allowed);
+      --(has_succeeded(reply) ? successes_needed : failures_allowed);
     responses[index].emplace(std::move(reply));
     is_decided = is_decided || successes_needed == 0;
   }

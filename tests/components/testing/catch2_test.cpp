@@ -10,12 +10,12 @@ TEST_CASE("the risk service responds after a replica is drained") {
   cluster.has_failed = [] { return !Catch::getResultCapture().lastAssertionPassed(); };
   const auto risk = cluster.host<shop::risk_service>(2);
   cluster.drain(0);
-  CHECK(risk.assess(1).timeout(std::chrono::seconds(10)).result().wait());
+  CHECK(risk.assess(1).timeout(std::chrono::seconds(10)).result().wait().succeeded());
 }
 
 TEST_CASE("the risk service responds under every simulated schedule") {
   const auto result = troupe::testing::simulate(3, [](troupe::testing::simulation& sim) {
-    sim.check(sim.host<shop::risk_service>(2).assess(1).result().wait(), "the call succeeds");
+    sim.check(sim.host<shop::risk_service>(2).assess(1).result().wait().succeeded(), "the call succeeds");
   });
   CHECK(result);
 }

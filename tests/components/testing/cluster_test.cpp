@@ -44,11 +44,11 @@ TEST_CASE("a service responds while one replica is partitioned and another is ki
     CHECK(cluster.name(2) == "risk-3");
     cluster.partition({0}, {1, 2});
     cluster.kill(1);
-    CHECK(risk.assess(1).timeout(10s).result().wait());
-    CHECK(!assess(cluster, 0, 2, 100ms));
+    CHECK(risk.assess(1).timeout(10s).result().wait().succeeded());
+    CHECK(!assess(cluster, 0, 2, 100ms).succeeded());
     cluster.heal();
     cluster.restart(1);
-    CHECK(cluster.eventually([&] { return assess(cluster, 0, 1); }, 30s));
+    CHECK(cluster.eventually([&] { return assess(cluster, 0, 1).succeeded(); }, 30s));
   });
 }
 
@@ -70,13 +70,13 @@ TEST_CASE("network traffic can be delayed or dropped in one direction") {
     cluster.impair(0, 1, {.delay = 80ms});
     for (int i = 0; i < 2; ++i) {
       const auto start_time = cluster.now();
-      CHECK(assess(cluster, 0, 1));
+      CHECK(assess(cluster, 0, 1).succeeded());
       CHECK(cluster.now() - start_time >= 80ms);
     }
     cluster.heal();
     cluster.cut(1, 0);
     executed = 0;
-    CHECK(!assess(cluster, 0, 1, 2s));
+    CHECK(!assess(cluster, 0, 1, 2s).succeeded());
     CHECK(cluster.eventually([&] { return executed > 0; }));
   });
 }
@@ -86,14 +86,14 @@ TEST_CASE("a frozen node executes a pending call if it is thawed but not if it i
   run_simulated_and_real([&](testing::cluster& cluster) {
     const auto risk = cluster.host<scripted_risk>(
         1, [&](context&, std::uint64_t) -> task<> { co_return void(++executed); });
-    REQUIRE(risk.assess(1).timeout(10s).result().wait());
+    REQUIRE(risk.assess(1).timeout(10s).result().wait().succeeded());
     for (const bool thaws : {true, false}) {
       cluster.freeze(0);
       executed = 0;
       cluster.run(2, [&](std::size_t user) -> task<> {
         if (user == 0) {
           const auto reply = co_await risk.assess(1).timeout(thaws ? 10s : 300ms).result();
-          CHECK(static_cast<bool>(reply) == thaws);
+          CHECK(reply.succeeded() == thaws);
           co_return;
         }
         co_await troupe::sleep(50ms);
@@ -111,7 +111,7 @@ TEST_CASE("a client can be created before its service and outlives the nodes tha
     cluster.host<shop::risk_service>();
     cluster.kill(0);
     cluster.host<shop::risk_service>();
-    CHECK(risk.assess(1).timeout(10s).result().wait());
+    CHECK(risk.assess(1).timeout(10s).result().wait().succeeded());
   });
 }
 

@@ -26,12 +26,13 @@ void run_shop_with_faults(testing::simulation& sim) {
 /// Simulates one call to a service that runs `handler`. Returns the failure, or an empty string if the run
 /// passes.
 std::string failure_of(const scripted_risk::script& handler) {
-  return testing::simulate(2,
-                           [&](testing::simulation& sim) {
-                             sim.check(
-                                 sim.host<scripted_risk>(1, handler).assess(1).timeout(20min).result().wait(),
-                                 "the call succeeds");
-                           })
+  return testing::simulate(
+             2,
+             [&](testing::simulation& sim) {
+               sim.check(
+                   sim.host<scripted_risk>(1, handler).assess(1).timeout(20min).result().wait().succeeded(),
+                   "the call succeeds");
+             })
       .run.failure.value_or("");
 }
 
@@ -106,7 +107,7 @@ TEST_CASE("a caller that reaches both sides of a partition loses no calls when t
         sim.host<scripted_risk>(3, [](context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(3s); });
     sim.partition({0}, {1, 2});
     for (std::size_t i = 0; i < 12; ++i)
-      sim.check(risk.assess(1).to_node(sim[i % 3].self().node).timeout(4s).result().wait(),
+      sim.check(risk.assess(1).to_node(sim[i % 3].self().node).timeout(4s).result().wait().succeeded(),
                 "every node responds within the timeout");
   }));
 }
@@ -142,7 +143,8 @@ TEST_CASE("misusing the cluster in a handler or an invariant fails without crash
   const auto found = testing::simulate(1, [](testing::simulation& sim) {
     const auto risk =
         sim.host<scripted_risk>(1, [&](context&, std::uint64_t) -> task<> { co_return sim.kill(0); });
-    sim.check(!risk.assess(1).result().wait() && sim.is_running(0), "a handler cannot kill a node");
+    sim.check(!risk.assess(1).result().wait().succeeded() && sim.is_running(0),
+              "a handler cannot kill a node");
     sim.invariant("the node has a name", [&] { return !sim[0].name().empty(); });
     sim.drain(0);
   });

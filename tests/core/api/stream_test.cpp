@@ -195,7 +195,7 @@ TEST_CASE("many handlers can read streams concurrently") {
   std::atomic<int> completed{0};
   for (int i = 0; i < 50; ++i)
     nodes.feed.sum(1000).then([&](auto reply) {
-      correct += reply && *reply == 500'500 ? 1 : 0;
+      correct += reply.succeeded() && *reply == 500'500 ? 1 : 0;
       ++completed;
     });
   REQUIRE(eventually([&] { return completed == 50; }));

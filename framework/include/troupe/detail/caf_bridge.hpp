@@ -322,7 +322,7 @@ class proxy_actor final : public caf::event_based_actor {
   void respond_with(call<T>&& outgoing) {
     if (target_ != node_id()) (void)std::move(outgoing).to_node(target_);
     std::move(outgoing).then([pending = defer_response()](troupe::response<T> reply) {
-      reply ? pending->succeed(Results::to_message(reply)) : pending->fail(reply.error());
+      reply.succeeded() ? pending->succeed(Results::to_message(reply)) : pending->fail(reply.error());
     });
   }
 

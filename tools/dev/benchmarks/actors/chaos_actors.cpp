@@ -121,8 +121,9 @@ class bank_workload {
       const auto cents = 1 + random.below(500);
       const auto reply =
           stub.transfer(names_[payer], names_[payee], cents).timeout(call_timeout).result().wait();
-      if (!reply && failures_++ == 0) std::printf("first failure:\n%s\n", reply.error().explain().c_str());
-      if (reply && *reply) expected_balances_[payer] -= cents, expected_balances_[payee] += cents;
+      if (!reply.succeeded() && failures_++ == 0)
+        std::printf("first failure:\n%s\n", reply.error().explain().c_str());
+      if (reply.succeeded() && *reply) expected_balances_[payer] -= cents, expected_balances_[payee] += cents;
     }
   }
 
