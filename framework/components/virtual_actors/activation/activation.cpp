@@ -267,7 +267,24 @@ void activation::spawn(task<> work) {
 }
 
 void activation::spawn(task_function work) {
-  cold_fields().spawned.push_back(run_hook("a background task", std::move(work)));
+  auto checked = [this, work = std::move(work)](context& ctx) { return run_spawned(work, ctx); };
+  cold_fields().spawned.push_back(run_hook("a background task", std::move(checked)));
+}
+
+// A task can capture the reference that `edit` has returned in an earlier turn. No commit would save its
+// writes.
+task<> activation::run_spawned(const task_function& work, context& ctx) {
+  if (runtime().actors.make_state == nullptr) co_return co_await work(ctx);
+  const auto before = encode(state());
+  const auto version = storage_.head().state.owner();
+  co_await work(ctx);
+  const bool has_committed = storage_.head().state.owner() != version;
+  if (has_committed || (transaction_ && transaction_->state != transaction::state_change::none) ||
+      encode(state()).bytes() == before.bytes())
+    co_return;
+  changes().state = transaction::state_change::edited;  // so that the rollback restores it
+  throw std::logic_error(
+      "the task has changed the state through a reference from an earlier turn; call edit() in the task");
 }
 
 // --- The state -----------------------------------------------------------------------------------------

@@ -220,6 +220,7 @@ class activation final : public activation_interface, private actor_storage::lis
   /// Runs a hook or a spawned task with a context of its own, within `hosting.actors.turn_timeout`.
   /// A crash counts against `work`, or against `subject` if that is empty.
   task<> run_hook(const char* subject, task_function hook, std::string work = {});
+  task<> run_spawned(const task_function& work, context& ctx);
 
   task<> start_object(context& ctx);
   task<> migrate(context& ctx);

@@ -96,4 +96,17 @@ TEST_CASE("a reminder that never sends its call commits nothing") {
   });
 }
 
+TEST_CASE("a task that writes to the state through an old reference fails") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["spawn"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      auto& count = self.state_.edit()->tally.count;
+      co_return ctx.spawn([&count](context&) -> task<> { co_return void(count = 9); });
+    };
+    cluster.run("shop", "spawn");
+    sim.wait(1s);
+    sim.check(cluster.count_of("shop") == 1 && cluster.has_logged("from an earlier turn"), "it is reported");
+  });
+}
+
 }  // namespace popular
