@@ -145,7 +145,10 @@ class framed_protocol final : public call_protocol {
     finish();
   }
   void start_stream() override {
-    if (!request_.has_response_started()) request_.start_stream(response_headers({}));
+    if (request_.has_response_started()) return;
+    auto headers = response_headers({});
+    if (!metadata.headers.empty() && !is_accepted(headers)) throw oversized_metadata("headers");
+    request_.start_stream(std::move(headers));
   }
   void send_early_headers() override { start_stream(); }
   void finish() override {
@@ -204,7 +207,26 @@ class framed_protocol final : public call_protocol {
     return headers;
   }
 
+  /// Returns false if `fields` exceed the limit that the client has announced. gRPC's C core would then close
+  /// the connection, and fail all its calls.
+  bool is_accepted(const http::header_list& fields) const {
+    auto bytes = rpc::entry_bytes(":status", "200");
+    for (const auto& [name, value] : fields) bytes += rpc::entry_bytes(name, value);
+    return bytes <= request_.exchange().max_response_header_bytes();
+  }
+
+  request_failure oversized_metadata(const std::string& part) const {
+    return error{code::resource_exhausted,
+                 "the call was executed, but its " + part + " exceed the client's limit of " +
+                     std::to_string(request_.exchange().max_response_header_bytes()) +
+                     " bytes; raise grpc.max_metadata_size"};
+  }
+
   void finish_grpc(http::header_list trailers) {
+    if (type_.kind == dialect::grpc && !is_accepted(trailers)) {
+      request_.outcome().error_code = code::resource_exhausted;
+      trailers = grpc_trailers(oversized_metadata("trailers"), {});
+    }
     if (type_.kind == dialect::grpc) return request_.finish(std::move(trailers));
     std::string text;
     for (const auto& [name, value] : trailers) text += name + ": " + value + "\r\n";
@@ -221,6 +243,7 @@ class framed_protocol final : public call_protocol {
   }
 
   void send_failure(const request_failure& failure) override {
+    if (!is_accepted(response_headers({}))) metadata.headers.clear();
     if (type_.kind == dialect::connect) {
       start_stream();
       if (!failure.cause.call_id.empty())
@@ -231,6 +254,11 @@ class framed_protocol final : public call_protocol {
     if (is_unstarted_grpc && request_.head().version != http::version::http_2)
       return request_.send(error_reply(failure));
     auto trailers = grpc_trailers(failure, metadata.trailers);
+    if (!is_accepted(trailers)) {
+      auto shortened = failure;
+      shortened.cause.message = to_valid_utf8(failure.cause.message, truncated_message_bytes);
+      trailers = grpc_trailers(shortened, metadata.trailers);
+    }
     // A "trailers-only" response lets the client's retry policy apply. It has no place for headers.
     if (is_unstarted_grpc && metadata.headers.empty())
       if (auto combined = response_headers(trailers);

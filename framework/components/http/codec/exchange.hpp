@@ -61,6 +61,8 @@ class exchange {
   virtual void abort() = 0;
   /// Returns the size of the queued part of the body, which the session has not yet passed on to the socket.
   virtual std::size_t unsent_bytes() const = 0;
+  /// Returns the client's limit on a block of headers or trailers, counted as in HTTP/2.
+  virtual std::size_t max_response_header_bytes() const { return SIZE_MAX; }
   /// Sets whether an HTTP/2 client may withhold flow-control credit for longer than `limits::write_timeout`.
   /// A client that reads a stream slowly does so, because it grants credit only after it has read half its
   /// window.

@@ -31,6 +31,9 @@ class http2_stream : public buffered_exchange {
   /// Frees the headers of a request that no handler will see.
   void discard_headers();
 
+  std::size_t max_response_header_bytes() const final {
+    return nghttp2_session_get_remote_settings(&protocol_, NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE);
+  }
   void widen_window(std::size_t size) final;
   void allow_stalls(bool is_allowed) final;
   void evict() final;
