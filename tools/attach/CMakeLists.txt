@@ -9,7 +9,8 @@ add_library(attach_core STATIC
 target_include_directories(attach_core
   PUBLIC "${PROJECT_SOURCE_DIR}/tools" "${PROJECT_SOURCE_DIR}/framework/components")
 target_link_libraries(attach_core
-  PUBLIC troupe_base_rpc troupe_http_codec protobuf::libprotobuf nghttp2::nghttp2 PRIVATE CapnProto::kj)
+  PUBLIC troupe_base_rpc troupe_http_codec protobuf::libprotobuf nghttp2::nghttp2
+  PRIVATE troupe_proto_layout CapnProto::kj)
 troupe_set_warnings(attach_core)
 
 troupe_add_tool(troupe_attach

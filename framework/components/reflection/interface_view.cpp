@@ -11,6 +11,7 @@
 #include "reflection/fields/marked_field.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/schema_union.hpp"
+#include "reflection/type_table.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/schema_nodes.hpp"
@@ -172,6 +173,7 @@ result<interface_view> interface_view::load_all(const std::string& service, std:
   interface_view view;
   view.service_ = service;
   view.loader_ = std::make_unique<capnp::SchemaLoader>();
+  view.types_ = std::make_shared<type_table>();
   try {
     const auto interface = load_validated(*view.loader_, interface_id, nodes).asInterface();
     // The load-balancing policy declared on the service's interface also applies to inherited methods.
@@ -259,6 +261,9 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
       if (const auto item = wire::item_type(field)) method.result_item_type = item;
     for (const auto field : method.params.getFields())
       if (const auto item = wire::item_type(field)) method.param_item_type = item;
+    method.entries = {&types_->of(method.params), &types_->of(method.results),
+                      method.param_item_type ? &types_->of(*method.param_item_type) : nullptr,
+                      method.result_item_type ? &types_->of(*method.result_item_type) : nullptr};
     const auto resume_field = find_annotated_field(wire::resume_annotation, method.params);
     if (resume_field && method.result_item_type && method.result_item_type->isStruct())
       if (const auto position_field =

@@ -1,10 +1,8 @@
 #include <algorithm>
 #include <cmath>
 #include <limits>
-#include <map>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -20,7 +18,7 @@
 #include "reflection/json_document.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/value_targets.hpp"
+#include "reflection/value_builder.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/text.hpp"
 
@@ -28,7 +26,6 @@ namespace troupe::reflection {
 
 namespace {
 
-namespace schema = capnp::schema;
 using json_value = json_document::value;
 using json_kind = json_document::kind;
 
@@ -107,65 +104,39 @@ std::optional<Integer> integer_of(json_value value) {
   return narrow(static_cast<std::int64_t>(real));
 }
 
-template <class Integer, class Target>
-std::string fill_integer(const value_path& path, json_value value, Target target) {
+template <class Integer>
+std::string fill_integer(const value_path& path, json_value value, value_builder& target) {
   if (value.is_number() || value.is_string())
-    if (const auto integer = integer_of<Integer>(value)) return target.set(*integer), "";
-  if (!is_number(value)) return type_mismatch(path, value, "a number (" + type_name(target.type()) + ")");
-  return path.text() + " is not an integer in the range of " + type_name(target.type());
+    if (const auto integer = integer_of<Integer>(value))
+      return target.set_bits(static_cast<std::uint64_t>(*integer)), "";
+  if (!is_number(value))
+    return type_mismatch(path, value, "a number (" + type_name(target.type().schema) + ")");
+  return path.text() + " is not an integer in the range of " + type_name(target.type().schema);
 }
 
 /// Stores a JSON number in a floating-point field. Also accepts a string, because "NaN" and "Infinity" cannot
 /// be written as JSON numbers.
-std::string fill_float(const value_path& path, json_value value, auto target) {
-  if (!is_number(value)) return type_mismatch(path, value, "a number (" + type_name(target.type()) + ")");
+std::string fill_float(const value_path& path, json_value value, value_builder& target) {
+  if (!is_number(value))
+    return type_mismatch(path, value, "a number (" + type_name(target.type().schema) + ")");
   const double number = value.is_string() ? *strings::parse_number<double>(value.string()) : value.real();
-  if (!target.type().isFloat32() || !std::isfinite(number)) return target.set(number), "";
+  if (target.type().width == 64 || !std::isfinite(number)) return target.set_real(number), "";
   // The largest Float32 is usually printed as 3.4028235e38, which is slightly larger. Accept every number
   // that rounds to it.
   constexpr double largest = std::numeric_limits<float>::max();
   constexpr double half_of_last_place = 0x1p103;
   if (std::abs(number) >= largest + half_of_last_place)
-    return path.text() + " is out of range for " + type_name(target.type());
-  return target.set(std::clamp(number, -largest, largest)), "";
+    return path.text() + " is out of range for " + type_name(target.type().schema);
+  return target.set_real(std::clamp(number, -largest, largest)), "";
 }
 
 // --- Strings, data, enums, lists and structs -----------------------------------------------------------
 
-std::string fill_text(const value_path& path, json_value value, auto target) {
+std::string fill_text(const value_path& path, json_value value, value_builder& target) {
   if (!value.is_string()) return type_mismatch(path, value, "a string");
-  const auto text = value.string();
-  target.set(capnp::Text::Reader(text.data(), text.size()));
+  target.set_bytes(value.string());
   return {};
 }
-
-/// Finds fields and enumerants by their JSON name, or else by their name in the schema.
-class member_finder {
- public:
-  kj::Maybe<capnp::StructSchema::Field> find(capnp::StructSchema type, std::string_view name) {
-    return find(type, type.getFields(), name, type.findFieldByName({name.data(), name.size()}));
-  }
-  kj::Maybe<capnp::EnumSchema::Enumerant> find(capnp::EnumSchema type, std::string_view name) {
-    return find(type, type.getEnumerants(), name, type.findEnumerantByName({name.data(), name.size()}));
-  }
-
- private:
-  template <class Members, class Member>
-  kj::Maybe<Member> find(capnp::Schema type, Members members, std::string_view name,
-                         kj::Maybe<Member> by_schema_name) {
-    KJ_IF_MAYBE (member, by_schema_name) {
-      if (json_name(member->getProto()) == name) return *member;
-    }
-    auto& indexes = indexes_by_type_[type.getProto().getId()];
-    if (indexes.empty())
-      for (const auto member : members) indexes.emplace(json_name(member.getProto()), member.getIndex());
-    if (const auto found = indexes.find(name); found != indexes.end()) return members[found->second];
-    return by_schema_name;
-  }
-
-  // Cap'n Proto indexes only the names in the schema. A type is added here when that index is not enough.
-  std::map<std::uint64_t, std::unordered_map<std::string_view, capnp::uint>> indexes_by_type_;
-};
 
 /// The state of one conversion from JSON to Cap'n Proto. It limits how large the message can grow.
 class fill_context {
@@ -175,17 +146,14 @@ class fill_context {
 
   /// Counts `count` structs of `type` toward the message size limit. Call this before allocating them.
   /// Returns an error message if they would exceed the limit, or else an empty string.
-  std::string reserve_structs(const value_path& path, capnp::StructSchema type, std::size_t count) {
-    const auto layout = type.getProto().getStruct();
-    if (layout.getIsGroup()) return {};  // A group is stored inside its parent.
-    struct_bytes_ += count * sizeof(capnp::word) * (layout.getDataWordCount() + layout.getPointerCount());
+  std::string reserve_structs(const value_path& path, const type_entry& type, std::size_t count) {
+    struct_bytes_ += count * type.struct_bytes();
     if (struct_bytes_ <= max_struct_bytes_) return {};
     return path.text() + " would make the message larger than " + std::to_string(max_struct_bytes_) +
            " bytes, the limit for JSON of this length; send fewer elements in one request";
   }
 
   const file_reader& files;
-  member_finder members;
 
  private:
   // The structs of a message may take `base_bytes`, plus `max_growth_factor` bytes per byte of JSON. Only
@@ -198,30 +166,30 @@ class fill_context {
   std::size_t struct_bytes_ = 0;
 };
 
-std::string fill_data(const value_path& path, json_value value, auto target, fill_context& context) {
+std::string fill_data(const value_path& path, json_value value, value_builder& target,
+                      fill_context& context) {
   const char* const expected = "a base64 string or an array of bytes (0 to 255)";
   if (value.is_string()) {
     const auto text = value.string();
     if (text.starts_with('@') && context.files) {
       const auto bytes = context.files(std::string(text.substr(1)));
       if (!bytes) return path.text() + ": " + bytes.error().message;
-      target.set(wire::data_of(*bytes));
+      target.set_bytes(*bytes);
       return {};
     }
     const auto bytes = decode_base64(text);
     if (!bytes) return path.text() + " is not valid base64; it must be " + expected;
-    target.set(capnp::Data::Reader(*bytes));
+    target.set_bytes(wire::bytes_of(capnp::Data::Reader(*bytes)));
     return {};
   }
   if (!value.is_array()) return type_mismatch(path, value, expected);
-  std::vector<kj::byte> bytes;
-  bytes.reserve(value.size());
-  for (auto element = value.first_child(); bytes.size() < value.size(); element = element.next_sibling()) {
+  const auto bytes = target.init_bytes(value.size());
+  auto element = value.first_child();
+  for (std::size_t i = 0; i < bytes.size(); ++i, element = element.next_sibling()) {
     const auto byte = element.is_number() ? integer_of<std::uint8_t>(element) : std::nullopt;
-    if (!byte) return path.text() + "[" + std::to_string(bytes.size()) + "] must be a byte (0 to 255)";
-    bytes.push_back(*byte);
+    if (!byte) return path.text() + "[" + std::to_string(i) + "] must be a byte (0 to 255)";
+    bytes[i] = static_cast<char>(*byte);
   }
-  target.set(capnp::Data::Reader(bytes.data(), bytes.size()));
   return {};
 }
 
@@ -231,30 +199,23 @@ std::string not_an_enum_value(const value_path& path, json_value value, capnp::T
 
 /// Stores an enum value given by name or by number. Numbers are accepted because the JSON encoder writes them
 /// for values that its schema does not define.
-std::string fill_enum(const value_path& path, json_value value, auto target, fill_context& context) {
-  const auto type = target.type().asEnum();
-  if (value.is_number()) {
-    const auto number = integer_of<std::uint16_t>(value);
-    if (!number) return path.text() + " is out of range for " + type_name(target.type());
-    target.set(capnp::DynamicEnum(type, *number));
-    return {};
-  }
-  if (value.is_string()) {
-    KJ_IF_MAYBE (enumerant, context.members.find(type, value.string()))
-      return target.set(capnp::DynamicEnum(*enumerant)), "";
-  }
-  return not_an_enum_value(path, value, type);
+std::string fill_enum(const value_path& path, json_value value, value_builder& target) {
+  const auto& type = target.type();
+  const auto number = value.is_number()   ? integer_of<std::uint16_t>(value)
+                      : value.is_string() ? type.find(value.string())
+                                          : std::nullopt;
+  if (number) return target.set_bits(*number), "";
+  if (value.is_number()) return path.text() + " is out of range for " + type_name(type.schema);
+  return not_an_enum_value(path, value, type.schema);
 }
 
-std::string fill_proto_enum(const value_path& path, json_value value, field_target number,
-                            fill_context& context) {
+std::string fill_proto_enum(const value_path& path, json_value value, struct_builder& builder) {
+  const auto fields = builder.type().fields();
+  auto number = builder[fields.front()];
   if (value.is_number()) return fill_integer<std::int32_t>(path, value, number);
-  const auto type = number.builder.getSchema();
-  if (value.is_string()) {
-    KJ_IF_MAYBE (named, context.members.find(type, value.string()))
-      if (const auto known = wire::proto_number(*named)) return number.set(*known), "";
-  }
-  return not_an_enum_value(path, value, type);
+  const auto named = value.is_string() ? builder.type().find(value.string()) : std::nullopt;
+  if (!named || !fields[*named].proto_number) return not_an_enum_value(path, value, builder.type().schema);
+  return number.set_bits(static_cast<std::uint64_t>(*fields[*named].proto_number)), "";
 }
 
 std::string unknown_field(const value_path& path, std::string_view name, capnp::StructSchema type) {
@@ -270,152 +231,151 @@ std::string union_conflict(const value_path& path, std::string_view first, std::
          " are members of the same union; set only one of them";
 }
 
-std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
+std::string fill_struct(const value_path& path, json_value value, struct_builder builder,
                         fill_context& context);
 
-std::string fill_value(const value_path& path, json_value value, auto target, fill_context& context);
+std::string fill_value(const value_path& path, json_value value, value_builder target, fill_context& context);
 
-std::string fill_list(const value_path& path, json_value value, auto target, fill_context& context) {
-  if (!value.is_array()) return type_mismatch(path, value, "an array (" + type_name(target.type()) + ")");
-  if (const auto type = target.type().asList().getElementType(); type.isStruct())
-    if (auto failure = context.reserve_structs(path, type.asStruct(), value.size()); !failure.empty())
-      return failure;
-  const auto list = target.init(value.size()).template as<capnp::DynamicList>();
+std::string fill_list(const value_path& path, json_value value, value_builder& target,
+                      fill_context& context) {
+  if (!value.is_array())
+    return type_mismatch(path, value, "an array (" + type_name(target.type().schema) + ")");
+  if (auto failure = context.reserve_structs(path, *target.type().element, value.size()); !failure.empty())
+    return failure;
+  auto list = target.init_list(value.size());
   auto element = value.first_child();
-  for (capnp::uint i = 0; i < value.size(); ++i, element = element.next_sibling())
-    if (auto failure = fill_value(path.of_element(i), element, element_target{list, i}, context);
-        !failure.empty())
+  for (std::uint32_t i = 0; i < value.size(); ++i, element = element.next_sibling())
+    if (auto failure = fill_value(path.of_element(i), element, list[i], context); !failure.empty())
       return failure;
   return {};
 }
 
-std::string fill_value(const value_path& path, json_value value, auto target, fill_context& context) {
-  const auto type = target.type();
-  if (path.depth > max_message_depth && (type.isStruct() || type.isList())) return nested_too_deeply(path);
-  switch (type.which()) {
-    case schema::Type::VOID:
-      if (value.type() != json_kind::null) return type_mismatch(path, value, "null");
-      return target.set(capnp::VOID), "";
-    case schema::Type::BOOL:
+std::string fill_value(const value_path& path, json_value value, value_builder target,
+                       fill_context& context) {
+  const auto& type = target.type();
+  if (path.depth > max_message_depth && (type.is_struct() || type.form == value_form::list))
+    return nested_too_deeply(path);
+  switch (type.form) {
+    case value_form::none:
+      return value.type() == json_kind::null ? "" : type_mismatch(path, value, "null");
+    case value_form::boolean:
       if (value.type() != json_kind::boolean) return type_mismatch(path, value, "true or false");
-      return target.set(value.boolean()), "";
-    case schema::Type::FLOAT32:
-    case schema::Type::FLOAT64:
+      return target.set_bits(value.boolean() ? 1 : 0), "";
+    case value_form::signed_integer:
+    case value_form::unsigned_integer:
+      return visit_integer_type(type.schema,
+                                [&](auto zero) { return fill_integer<decltype(zero)>(path, value, target); });
+    case value_form::real:
       return fill_float(path, value, target);
-    case schema::Type::TEXT:
+    case value_form::text:
       return fill_text(path, value, target);
-    case schema::Type::DATA:
+    case value_form::data:
       return fill_data(path, value, target, context);
-    case schema::Type::ENUM:
-      return fill_enum(path, value, target, context);
-    case schema::Type::STRUCT:
+    case value_form::enumeration:
+      return fill_enum(path, value, target);
+    case value_form::list:
+      return fill_list(path, value, target, context);
+    case value_form::opaque:
+      return path.text() + " has type " + type_name(type.schema) + ", which cannot be represented in JSON";
+    default:
       // Charge the struct to the size limit, unless it is a list element, which `fill_list` has already
       // charged.
-      if (auto failure = context.reserve_structs(path, type.asStruct(), path.index ? 0 : 1); !failure.empty())
+      if (auto failure = context.reserve_structs(path, type, path.index ? 0 : 1); !failure.empty())
         return failure;
       return fill_struct(path, value, target.init_struct(), context);
-    case schema::Type::LIST:
-      return fill_list(path, value, target, context);
-    case schema::Type::INTERFACE:
-    case schema::Type::ANY_POINTER:
-      return path.text() + " has type " + type_name(type) + ", which cannot be represented in JSON";
-    default:
-      return visit_integer_type(type,
-                                [&](auto zero) { return fill_integer<decltype(zero)>(path, value, target); });
   }
 }
 
 /// Stores a key of the JSON object at `path` in a map entry.
-std::string fill_key(const value_path& path, json_value key, field_target target, fill_context& context) {
-  const auto wrapped = wire::wrapped_value(target.type());
-  if (!wrapped) return fill_text(path, key, target);
-  field_target inner{target.init_struct(), *wrapped};
-  const bool is_bool = inner.type().isBool();
-  if (is_bool && (key.string() == "true" || key.string() == "false"))
-    return inner.set(key.string() == "true"), "";
-  if (!is_bool && fill_value(path, key, inner, context).empty()) return {};
+std::string fill_key(const value_path& path, json_value key, value_builder target, fill_context& context) {
+  if (!target.type().is_wrapper()) return fill_text(path, key, target);
+  auto inner = target.init_only_field();
+  const auto type = inner.type().schema;
+  if (type.isBool() && (key.string() == "true" || key.string() == "false"))
+    return inner.set_bits(key.string() == "true" ? 1 : 0), "";
+  if (!type.isBool() && fill_value(path, key, std::move(inner), context).empty()) return {};
   return path.text() + " has the key " + quoted_key(key.string()) + ", but its keys must be " +
-         (is_bool ? R"("true" or "false")" : "integers in the range of " + type_name(inner.type()));
+         (type.isBool() ? R"("true" or "false")" : "integers in the range of " + type_name(type));
 }
 
-std::string fill_map(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
-                     const wire::map_fields& map, fill_context& context) {
+std::string fill_map(const value_path& path, json_value value, struct_builder& map, fill_context& context) {
   if (path.of_map_value({}).depth > max_message_depth) return nested_too_deeply(path);
-  auto entries = builder.init(map.entries, value.size() / 2).as<capnp::DynamicList>();
+  auto entries = map[map.type().fields().front()].init_list(value.size() / 2);
   auto key = value.first_child();
-  for (capnp::uint i = 0; i < entries.size(); ++i, key = key.next_sibling().next_sibling()) {
-    const auto entry = entries[i].as<capnp::DynamicStruct>();
-    auto failure = fill_key(path, key, {entry, map.key}, context);
+  for (std::uint32_t i = 0; i < value.size() / 2; ++i, key = key.next_sibling().next_sibling()) {
+    auto entry = entries[i].init_struct();
+    const auto fields = entry.type().fields();
+    auto failure = fill_key(path, key, entry[fields[0]], context);
     if (failure.empty())
-      failure = fill_value(path.of_map_value(key.string()), key.next_sibling(),
-                           field_target{entry, map.value}, context);
+      failure = fill_value(path.of_map_value(key.string()), key.next_sibling(), entry[fields[1]], context);
     if (!failure.empty()) return failure;
   }
   return {};
 }
 
-std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
+std::string fill_fields(const value_path& path, json_value value, struct_builder& builder,
                         fill_context& context) {
-  if (const auto wrapped = wire::wrapped_value(builder.getSchema()))
-    return wire::is_proto_enum(builder.getSchema())
-               ? fill_proto_enum(path, value, {builder, *wrapped}, context)
-               : fill_value(path, value, field_target{builder, *wrapped}, context);
-  if (!value.is_object()) return type_mismatch(path, value, "an object");
-  if (const auto map = typed_map_of(builder.getSchema()))
-    return fill_map(path, value, builder, *map, context);
-  std::optional<capnp::StructSchema::Field> member_with_value;  // Of the struct's union.
-  std::optional<capnp::StructSchema::Field> null_member;
+  const auto fields = builder.type().fields();
+  const field_entry *member_with_value = nullptr, *null_member = nullptr;  // of the struct's union
   std::size_t member_count = 0;
   auto key = value.first_child();
   for (std::uint32_t i = 0; i < value.size(); i += 2, key = key.next_sibling().next_sibling()) {
-    const auto found = context.members.find(builder.getSchema(), key.string());
-    if (found == nullptr || wire::is_hidden(KJ_ASSERT_NONNULL(found)))
-      return unknown_field(path, key.string(), builder.getSchema());
-    const auto field = KJ_ASSERT_NONNULL(found);
-    const bool is_member = is_union_member(field.getProto());
+    const auto index = builder.type().find(key.string());
+    if (!index || fields[*index].is_hidden)
+      return unknown_field(path, key.string(), builder.type().schema.asStruct());
+    const auto& field = fields[*index];
+    const bool is_member = field.discriminant.has_value();
     if (is_member) ++member_count;
     if (key.next_sibling().type() == json_kind::null) {
       if (is_member)
-        null_member = field;
+        null_member = &field;
       else
         builder.clear(field);
       continue;
     }
-    if (is_member && member_with_value && *member_with_value != field)
-      return union_conflict(path, json_name(member_with_value->getProto()), json_name(field.getProto()));
-    if (is_member) member_with_value = field;
-    auto failure = fill_value(path.of_field(key.string(), field.getProto().isGroup()), key.next_sibling(),
-                              field_target{builder, field}, context);
+    if (is_member && member_with_value != nullptr && member_with_value != &field)
+      return union_conflict(path, member_with_value->name, field.name);
+    if (is_member) member_with_value = &field;
+    auto failure = fill_value(path.of_field(key.string(), field.type->is_group), key.next_sibling(),
+                              builder[field], context);
     if (!failure.empty()) return failure;
   }
   // Many clients send null for every member that they did not set, so null selects a member only if it is
   // alone.
-  if (member_count == 1 && null_member && is_nullable_member(*null_member)) builder.clear(*null_member);
+  if (member_count == 1 && null_member != nullptr && null_member->is_nullable_member())
+    builder.clear(*null_member);
   return {};
 }
 
-/// Returns true if the JSON of `type` is an object with a key for each field.
-bool has_field_keys(capnp::Type type) {
-  return type.isStruct() && !wire::wrapped_value(type) && !typed_map_of(type);
+std::string fill_struct(const value_path& path, json_value value, struct_builder builder,
+                        fill_context& context) {
+  const auto& type = builder.type();
+  if (type.form == value_form::proto_enum) return fill_proto_enum(path, value, builder);
+  if (type.form == value_form::wrapper)
+    return fill_value(path, value, builder[type.fields().front()], context);
+  if (!value.is_object()) return type_mismatch(path, value, "an object");
+  return type.form == value_form::map ? fill_map(path, value, builder, context)
+                                      : fill_fields(path, value, builder, context);
 }
 
 /// Returns true if the parameters `value` leave out the key of a virtual actor. The actor's host rejects an
 /// empty Text or Data key, but it cannot tell any other omitted key from 0. REQUIRES: `value` fits the
 /// schema.
-bool lacks_actor_key(const method_view& method, json_value value, fill_context& context) {
+bool lacks_actor_key(const method_view& method, json_value value) {
   if (method.info.policy != rpc::owner_policy || method.affinity.empty()) return false;
   if (const auto type = method.affinity.back().getType(); type.isText() || type.isData()) return false;
+  const auto* parent = method.entries.params;
   for (const auto field : method.affinity) {
     if (!value.is_object()) break;    // the value of a wrapper
     std::optional<json_value> found;  // If a name is repeated, its last value applies.
     auto key = value.first_child();
     for (std::uint32_t i = 0; i < value.size(); i += 2, key = key.next_sibling().next_sibling())
-      KJ_IF_MAYBE (named, context.members.find(field.getContainingStruct(), key.string()))
-        if (*named == field) found = key.next_sibling();
+      if (parent->find(key.string()) == field.getIndex()) found = key.next_sibling();
     if (!found || found->type() == json_kind::null)
       return !has_explicit_default(field.getProto()) &&
              !has_explicit_default(method.affinity.back().getProto());
     value = *found;
+    parent = parent->fields()[field.getIndex()].type;
   }
   return false;
 }
@@ -444,26 +404,32 @@ result<void> fill_params(const method_view& method, std::string_view text,
                          capnp::DynamicStruct::Builder params, const file_reader& files) {
   const auto failure = fill_from_text(text, files, [&](json_value value, fill_context& context) {
     const value_path input{nullptr, "the input"};
-    const bool has_fields = has_field_keys(params.getSchema());
+    const bool has_fields = method.entries.params->form == value_form::structure;
     if (has_fields && !value.is_object()) return type_mismatch(input, value, "a JSON object");
-    const auto problem = fill_struct(has_fields ? value_path{} : input, value, params, context);
-    return problem.empty() && lacks_actor_key(method, value, context) ? missing_actor_key(method) : problem;
+    const auto problem = fill_struct(has_fields ? value_path{} : input, value,
+                                     {*method.entries.params, params.as<capnp::AnyStruct>()}, context);
+    return problem.empty() && lacks_actor_key(method, value) ? missing_actor_key(method) : problem;
   });
   if (failure.empty()) return {};
   return {code::invalid_argument, method.info.service + "." + method.info.name + ": " + failure +
                                       "\nparameters: " + fields_text(method.params)};
 }
 
-result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointer::Builder item,
+result<void> fill_item(std::string_view text, const type_entry& type, capnp::AnyPointer::Builder item,
                        const file_reader& files) {
   const auto failure = fill_from_text(text, files, [&](json_value value, fill_context& context) {
-    if (is_opaque(type) && value.type() == json_kind::null) return std::string();
-    if (has_field_keys(type) && value.is_object())
-      return fill_struct({}, value, item.initAs<capnp::DynamicStruct>(type.asStruct()), context);
-    return fill_value({nullptr, "item"}, value, pointer_target{item, type}, context);
+    if (is_opaque(type.schema) && value.type() == json_kind::null) return std::string();
+    if (type.form == value_form::structure && value.is_object())
+      return fill_struct({}, value, value_builder(type, item).init_struct(), context);
+    return fill_value({nullptr, "item"}, value, {type, item}, context);
   });
   if (failure.empty()) return {};
   return {code::invalid_argument, "invalid stream item: " + failure};
+}
+
+result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointer::Builder item,
+                       const file_reader& files) {
+  return fill_item(text, type_table().of(type), item, files);
 }
 
 }  // namespace troupe::reflection

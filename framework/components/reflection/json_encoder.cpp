@@ -4,14 +4,14 @@
 // omits the defaults of pointer fields, and fails on an AnyPointer. For other input, the tests check that
 // both encoders produce the same text.
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cmath>
 #include <cstddef>
 #include <cstring>
-#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -22,9 +22,9 @@
 #include <troupe/reflection/json.hpp>
 
 #include "base/json_writer.hpp"
-#include "proto_layout/layout_converter.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
+#include "reflection/value_reader.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/text.hpp"
@@ -32,8 +32,6 @@
 namespace troupe::reflection {
 
 namespace {
-
-using value_reader = capnp::DynamicValue::Reader;
 
 class json_encoder {
  public:
@@ -55,9 +53,8 @@ class json_encoder {
   void hide_secrets() { hides_secrets_ = true; }
 
   /// Returns `value` as JSON text. Throws `kj::Exception` if the value is malformed or exceeds a size limit.
-  /// REQUIRES: `type` is not opaque.
-  std::string encode(const value_reader& value, capnp::Type type) && {
-    write(value, type, {});
+  std::string encode(const value_reader& value) && {
+    write(value, {});
     ensure_capacity(0);
     return std::move(text_);
   }
@@ -93,12 +90,15 @@ class json_encoder {
   /// Reserves space for `bytes` more. Throws `kj::Exception` if that would exceed the memory limit.
   void ensure_capacity(std::size_t bytes) {
     if (!max_bytes_) return;
-    if (text_.size() + bytes + member_starts_.size() * sizeof(std::size_t) > *max_bytes_)
-      kj::throwFatalException(
-          {kj::Exception::Type::FAILED, __FILE__, __LINE__,
-           kj::str("the JSON would take more than ", *max_bytes_,
-                   " bytes; request less data at once, or use a binary encoding, such as gRPC")});
+    if (text_.size() + bytes + member_starts_.size() * sizeof(std::size_t) > *max_bytes_) throw_too_large();
     reserve(text_.size() + bytes);
+  }
+
+  [[noreturn]] void throw_too_large() const {
+    kj::throwFatalException(
+        {kj::Exception::Type::FAILED, __FILE__, __LINE__,
+         kj::str("the JSON would take more than ", *max_bytes_,
+                 " bytes; request less data at once, or use a binary encoding, such as gRPC")});
   }
 
   struct position {
@@ -109,54 +109,67 @@ class json_encoder {
   /// What to write for a field.
   enum class field_output : std::uint8_t { nothing, value, default_value, null };
 
-  void write(const value_reader& value, capnp::Type type, position pos) {
+  void write(const value_reader& value, position pos) {
     if (text_.size() + fields_visited_ > max_expanded_size_)
       kj::throwFatalException(
           KJ_EXCEPTION(FAILED, "the JSON would be far larger than the message that it encodes"));
     ensure_capacity(0);
-    switch (value.getType()) {
-      case capnp::DynamicValue::VOID:
+    const auto& type = value.type();
+    switch (type.form) {
+      case value_form::none:
+      case value_form::opaque:
         return append("null");
-      case capnp::DynamicValue::BOOL:
-        return append(value.as<bool>() ? "true" : "false");
-      case capnp::DynamicValue::INT:
-        return write_number(value.as<std::int64_t>(), type.isInt64() ? "\"" : "");
-      case capnp::DynamicValue::UINT:
-        return write_number(value.as<std::uint64_t>(), type.isUInt64() ? "\"" : "");
-      case capnp::DynamicValue::FLOAT:
-        return write_float(value.as<double>());
-      case capnp::DynamicValue::TEXT:
-        return write_text(wire::view_of(value.as<capnp::Text>()));
-      case capnp::DynamicValue::DATA:  // Base64 is much smaller than an array of numbers.
-        return write_base64(value.as<capnp::Data>());
-      case capnp::DynamicValue::ENUM:
-        return write_enum(value.as<capnp::DynamicEnum>());
-      case capnp::DynamicValue::LIST:
-        return write_list(value.as<capnp::DynamicList>(), pos);
-      case capnp::DynamicValue::STRUCT:
-        if (wire::is_proto_enum(type))
-          return write_proto_enum(type.asStruct(), unwrap(value).as<std::int32_t>());
-        if (const auto wrapped = wire::wrapped_value(type))
-          return write(unwrap(value), wrapped->getType(), pos);
-        if (typed_map_of(type)) return write_map(map_index(value.as<capnp::DynamicStruct>()), pos);
-        return write_struct(value.as<capnp::DynamicStruct>(), pos);
-      case capnp::DynamicValue::CAPABILITY:
-      case capnp::DynamicValue::ANY_POINTER:
-      case capnp::DynamicValue::UNKNOWN:
-        return append("null");
+      case value_form::boolean:
+        return append(value.bits() != 0 ? "true" : "false");
+      case value_form::signed_integer:
+        return write_integer(value.as_signed(), type.width == 64);
+      case value_form::unsigned_integer:
+        return write_integer(value.bits(), type.width == 64);
+      case value_form::real:
+        return write_float(value.as_real());
+      case value_form::text:
+        return write_text(value.bytes());
+      case value_form::data:  // Base64 is much smaller than an array of numbers.
+        return write_base64(wire::data_of(value.bytes()));
+      case value_form::enumeration:
+        return write_enum(type, value.bits());
+      case value_form::proto_enum:
+        return write_proto_enum(type, value.unwrapped().as_signed());
+      case value_form::list:
+        return write_list(value, pos);
+      case value_form::wrapper:
+        return write(value.unwrapped(), pos);
+      case value_form::map:
+        return write_map(map_index(value), pos);
+      case value_form::structure:
+        return write_struct(value, pos);
     }
   }
 
   void append(std::string_view text) { text_ += text; }
 
-  void write_number(auto number, std::string_view quote = "") {
-    const auto digits = kj::toCharSequence(number);
-    text_.append(quote).append(digits.begin(), digits.size()).append(quote);
+  using number_buffer = std::array<char, 32>;
+
+  void write_integer(auto number, bool is_quoted = false) {
+    number_buffer digits;
+    if (is_quoted) text_ += '"';
+    append({digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr});
+    if (is_quoted) text_ += '"';
   }
 
+  /// Like Cap'n Proto, writes 15 significant digits if they identify the number, and otherwise 17.
   void write_float(double number) {
-    if (std::isfinite(number)) return write_number(number);
-    append(std::isnan(number) ? R"("NaN")" : number > 0 ? R"("Infinity")" : R"("-Infinity")");
+    if (!std::isfinite(number))
+      return append(std::isnan(number) ? R"("NaN")" : number > 0 ? R"("Infinity")" : R"("-Infinity")");
+    number_buffer digits;
+    auto* const first = digits.data();
+    const auto print = [&](int precision) {
+      return std::to_chars(first, first + digits.size(), number, std::chars_format::general, precision).ptr;
+    };
+    auto* end = print(15);
+    if (double parsed = 0; std::from_chars(first, end, parsed).ec != std::errc() || parsed != number)
+      end = print(17);
+    append({first, std::remove(first, end, '+')});
   }
 
   void write_base64(capnp::Data::Reader bytes) {
@@ -177,14 +190,20 @@ class json_encoder {
     return chunk_bytes;
   }
 
+  /// The loop has no branch, so that the compiler can vectorize it.
+  static bool needs_escaping(std::string_view text) {
+    int found = 0;
+    for (const char byte : text) found |= (byte < ' ') | (byte > '~') | (byte == '"') | (byte == '\\');
+    return found != 0;
+  }
+
   void write_text(std::string_view text) {
-    const auto is_plain = [](char byte) { return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\'; };
     text_ += '"';
     for (auto rest = text; !rest.empty();) {
       ensure_capacity(rest.size());
       const auto chunk = rest.substr(0, first_chunk_size(rest));
       rest.remove_prefix(chunk.size());
-      if (std::all_of(chunk.begin(), chunk.end(), is_plain)) {
+      if (!needs_escaping(chunk)) {
         append(chunk);
         continue;
       }
@@ -195,98 +214,85 @@ class json_encoder {
   }
 
   /// Writes the enumerant's name, or its number if the schema does not define it.
-  void write_enum(capnp::DynamicEnum value) {
-    KJ_IF_MAYBE (enumerant, value.getEnumerant()) return write_text(json_name(enumerant->getProto()));
-    write_number(value.getRaw());
+  void write_enum(const type_entry& type, std::uint64_t number) {
+    number < type.enumerants().size() ? write_text(type.enumerants()[number]) : write_integer(number);
   }
 
-  void write_proto_enum(capnp::StructSchema type, std::int32_t number) {
-    for (const auto value : type.getFields())
-      if (wire::proto_number(value) == number) return write_text(json_name(value.getProto()));
-    write_number(number);
+  void write_proto_enum(const type_entry& type, std::int64_t number) {
+    for (const auto& value : type.fields())
+      if (value.proto_number == number) return write_text(value.name);
+    write_integer(number);
   }
 
-  static bool is_always_short(capnp::Type type) {
-    if (wire::is_proto_enum(type)) return false;
-    if (const auto wrapped = wire::wrapped_value(type)) type = wrapped->getType();
-    return !type.isStruct() && !type.isList() && !type.isText() && !type.isData() && !type.isEnum();
+  static bool is_always_short(const type_entry& type) {
+    return (type.form == value_form::wrapper ? *type.fields().front().type : type).form <= value_form::real;
   }
 
-  void write_list(capnp::DynamicList::Reader list, position pos) {
-    const auto type = list.getSchema().getElementType();
+  void write_list(const value_reader& list, position pos) {
+    const auto& type = *list.type().element;
     // Fail early if the number of elements alone shows that the list will not fit.
-    const std::size_t shortest_element = type.isBool() || type.isVoid() ? 4 : 1;
+    const std::size_t shortest_element = type.form <= value_form::boolean ? 4 : 1;
     const std::size_t separator = style_ == layout::single_line ? 1 : 2;
     ensure_capacity(list.size() * (shortest_element + separator));
     write_members("[]", list.size(), is_always_short(type), pos, [&](std::size_t index, std::size_t indent) {
-      write(list[static_cast<capnp::uint>(index)], type, {indent, false});
+      write(list[static_cast<std::uint32_t>(index)], {indent, false});
     });
-  }
-
-  void write_key(std::string_view key) {
-    write_text(key);
-    append(style_ == layout::single_line ? ":" : ": ");
   }
 
   void write_map(const map_index& map, position pos) {
     fields_visited_ += map.entries.size();
-    const auto value_type = map.fields.value.getType();
     auto next = map.positions.begin();
     write_members("{}", map.positions.size(), false, pos, [&](std::size_t, std::size_t indent) {
       const auto& [key, entry_position] = *next++;
-      write_key(key_text(key));
-      write(map.entry(entry_position).get(map.fields.value), value_type, {indent, true});
+      write_text(key_text(key));
+      write_separator(':');
+      write(map.value_at(entry_position), {indent, true});
     });
   }
 
-  opaque_value parse_unknown_fields(capnp::DynamicStruct::Reader reader) {
-    const auto type = reader.getSchema();
-    if (!wire::is_proto_message(type)) return {};
-    const auto source = reader.as<capnp::AnyStruct>();
-    if (detail::pointer_at(source, 0).isNull()) return {};
-    return parsers_.try_emplace(type, type).first->second.parse(source, parsing_budget_);
+  void write_separator(char separator) {
+    text_ += separator;
+    if (style_ == layout::pretty) text_ += ' ';
   }
 
-  void write_struct(capnp::DynamicStruct::Reader reader, position pos) {
-    const auto parsed = parse_unknown_fields(reader);
-    if (parsed) reader = parsed.reader().getAs<capnp::DynamicStruct>(reader.getSchema());
+  void write_struct(const value_reader& value, position pos) {
+    if (!value.type().is_proto_message) return write_fields(value, pos);
+    const auto parsed = unknown_fields_.parse(value);
+    write_fields(parsed ? value_reader(value.type(), parsed.reader()) : value, pos);
+  }
+
+  void write_fields(const value_reader& value, position pos) {
     const auto first = fields_.size();
-    const auto declared = reader.getSchema().getFields();
+    const auto declared = value.type().fields();
     fields_visited_ += declared.size();
-    for (const auto field : declared)
-      if (const auto output = choose_output(reader, field); output != field_output::nothing)
-        fields_.emplace_back(field, output);
+    for (const auto& field : declared)
+      if (const auto output = choose_output(value, field); output != field_output::nothing)
+        fields_.emplace_back(&field, output);
     write_members("{}", fields_.size() - first, false, pos, [&](std::size_t index, std::size_t indent) {
       const auto [field, output] = fields_[first + index];
-      write_key(json_name(field.getProto()));
+      append(field->json_key);
+      if (style_ == layout::pretty) text_ += ' ';
       if (output == field_output::null) return append("null");
-      if (hides_secrets_ && is_secret(field)) return append(R"("<secret>")");
-      if (output == field_output::default_value) open_defaults_.push_back(innermost_type(field.getType()));
-      write(reader.get(field), field.getType(), {indent, true});
+      if (hides_secrets_ && field->is_secret) return append(R"("<secret>")");
+      if (output == field_output::default_value)
+        open_defaults_.push_back(innermost_type(field->type->schema));
+      write(value.get(*field), {indent, true});
       if (output == field_output::default_value) open_defaults_.pop_back();
     });
-    fields_.erase(fields_.begin() + static_cast<std::ptrdiff_t>(first), fields_.end());
+    fields_.resize(first);
   }
 
-  field_output choose_output(capnp::DynamicStruct::Reader reader, capnp::StructSchema::Field field) const {
-    const auto proto = field.getProto();
-    const bool is_member = is_union_member(proto);
-    if ((is_member && !is_active_member(reader, field)) || wire::is_hidden(field))
-      return field_output::nothing;
-    if (const auto type = field.getType(); !is_opaque(type)) {
-      if (reader.has(field) || is_plain_wrapper(field)) return field_output::value;
+  field_output choose_output(const value_reader& value, const field_entry& field) const {
+    if (!value.is_active(field) || field.is_hidden) return field_output::nothing;
+    if (!field.is_opaque) {
+      if (!value.is_null(field) || field.is_plain_wrapper()) return field_output::value;
       // The defaults of a recursive type describe an infinite value, so stop where a type would repeat.
-      if (writes_pointer_defaults_ && has_explicit_default(proto) &&
-          std::ranges::find(open_defaults_, innermost_type(type)) == open_defaults_.end())
+      if (writes_pointer_defaults_ && field.has_explicit_default &&
+          std::ranges::find(open_defaults_, innermost_type(field.type->schema)) == open_defaults_.end())
         return field_output::default_value;
     }
     // The key shows which member of a union is set. The first member is set if there is no key.
-    return is_member && proto.getDiscriminantValue() != 0 ? field_output::null : field_output::nothing;
-  }
-
-  static bool is_active_member(capnp::DynamicStruct::Reader reader, capnp::StructSchema::Field member) {
-    KJ_IF_MAYBE (active, reader.which()) return *active == member;
-    return false;
+    return field.discriminant.value_or(0) != 0 ? field_output::null : field_output::nothing;
   }
 
   void write_members(std::string_view brackets, std::size_t count, bool are_short, position pos,
@@ -297,7 +303,7 @@ class json_encoder {
     std::size_t longest = 0;
     text_ += brackets.front();
     for (std::size_t index = 0; index < count; ++index) {
-      if (index > 0) append(style_ == layout::single_line ? "," : ", ");
+      if (index > 0) write_separator(',');
       const auto start = text_.size();
       if (may_break_lines) member_starts_.push_back(start);
       write_member(index, pos.indent + (may_break_lines ? 2 : 0));
@@ -305,7 +311,7 @@ class json_encoder {
     }
     if (may_break_lines && (longest > max_inline_member_size || multiline_count_ > multiline_count_before))
       break_lines(first, pos);
-    member_starts_.resize(first);
+    if (may_break_lines) member_starts_.resize(first);
     text_ += brackets.back();
   }
 
@@ -341,14 +347,13 @@ class json_encoder {
   // The number of fields visited so far. It counts toward `max_expanded_size_`, because unset fields take
   // time to visit even though they produce no output.
   std::size_t fields_visited_ = 0;
-  std::unordered_map<capnp::Schema, proto_layout::unknown_field_parser, wire::schema_hash> parsers_;
-  detail::decode_budget parsing_budget_{0};
+  unknown_field_reader unknown_fields_;
   std::string text_;
   // `fields_` and `member_starts_` are stacks. They hold the entries of all structs and lists that are still
   // being encoded, with those of the innermost one last.
-  std::vector<std::pair<capnp::StructSchema::Field, field_output>> fields_;
-  std::deque<std::size_t> member_starts_;  // The offset of each member in `text_`.
-  std::size_t multiline_count_ = 0;        // The number of structs and lists split into lines so far.
+  std::vector<std::pair<const field_entry*, field_output>> fields_;
+  std::vector<std::size_t> member_starts_;  // The offset of each member in `text_`.
+  std::size_t multiline_count_ = 0;         // The number of structs and lists split into lines so far.
 };
 
 result<std::string> catch_encoding_errors(const auto& encode) {
@@ -364,17 +369,21 @@ result<std::string> catch_encoding_errors(const auto& encode) {
 result<std::string> to_json_text(capnp::DynamicStruct::Reader results, std::optional<std::size_t> max_bytes) {
   return catch_encoding_errors([&] {
     return json_encoder(json_encoder::layout::pretty, results.totalSize(), max_bytes)
-        .encode(results, results.getSchema());
+        .encode({type_table().of(results.getSchema()), results.as<capnp::AnyStruct>()});
+  });
+}
+
+result<std::string> to_json_line(capnp::AnyPointer::Reader item, const type_entry& type,
+                                 std::optional<std::size_t> max_bytes) {
+  if (is_opaque(type.schema)) return std::string("null");
+  return catch_encoding_errors([&] {
+    return json_encoder(json_encoder::layout::single_line, item.targetSize(), max_bytes).encode({type, item});
   });
 }
 
 result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type,
                                  std::optional<std::size_t> max_bytes) {
-  if (is_opaque(type)) return std::string("null");
-  return catch_encoding_errors([&] {
-    const auto value = read_pointer(item, type);
-    return json_encoder(json_encoder::layout::single_line, item.targetSize(), max_bytes).encode(value, type);
-  });
+  return to_json_line(item, type_table().of(type), max_bytes);
 }
 
 result<std::string> to_redacted_json(capnp::AnyPointer::Reader value, capnp::Type type) {
@@ -382,16 +391,18 @@ result<std::string> to_redacted_json(capnp::AnyPointer::Reader value, capnp::Typ
   return catch_encoding_errors([&] {
     json_encoder encoder(json_encoder::layout::single_line, value.targetSize(), std::nullopt);
     encoder.hide_secrets();
-    return std::move(encoder).encode(read_pointer(value, type), type);
+    return std::move(encoder).encode({type_table().of(type), value});
   });
 }
 
-result<std::string> default_to_json(capnp::StructSchema::Field field) {
+result<std::string> default_to_json(const field_entry& field) {
   return catch_encoding_errors([&] {
-    const auto unset = capnp::AnyStruct::Reader().as<capnp::DynamicStruct>(field.getContainingStruct());
-    json_encoder encoder(json_encoder::layout::single_line, field.getProto().totalSize(), std::nullopt);
+    const value_reader unset(field.type->table.of(field.schema.getContainingStruct()),
+                             capnp::AnyStruct::Reader());
+    json_encoder encoder(json_encoder::layout::single_line, field.schema.getProto().totalSize(),
+                         std::nullopt);
     encoder.omit_pointer_defaults();
-    return std::move(encoder).encode(unset.get(field), field.getType());
+    return std::move(encoder).encode(unset.get(field));
   });
 }
 

@@ -5,11 +5,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include <capnp/dynamic.h>
@@ -17,8 +15,10 @@
 #include <capnp/schema.h>
 #include <kj/array.h>
 
+#include <troupe/reflection/json.hpp>
 #include <troupe/result.hpp>
 
+#include "reflection/type_table.hpp"
 #include "wire/annotations.hpp"
 #include "wire/schemas/type_properties.hpp"
 
@@ -42,12 +42,12 @@ inline bool is_integer(capnp::Type type) {
   return type.which() >= capnp::schema::Type::INT8 && type.which() <= capnp::schema::Type::UINT64;
 }
 
-/// REQUIRES: `type` is a struct, a list, Text or Data.
-capnp::DynamicValue::Reader read_pointer(capnp::AnyPointer::Reader pointer, capnp::Type type);
-
-/// Returns true if `null` is one of the JSON values of a union member of this type, and therefore selects it.
-/// That is the case for Void and for pointers, except for a wrapper that is not optional.
-bool is_nullable_member(capnp::StructSchema::Field member);
+// These are like the functions of the same names in <troupe/reflection/json.hpp>, which build a table for
+// each conversion.
+result<void> fill_item(std::string_view text, const type_entry& type, capnp::AnyPointer::Builder item,
+                       const file_reader& files = {});
+result<std::string> to_json_line(capnp::AnyPointer::Reader item, const type_entry& type,
+                                 std::optional<std::size_t> max_bytes = std::nullopt);
 
 /// Like `to_json_line`, but writes "<secret>" for each field that `is_secret`.
 result<std::string> to_redacted_json(capnp::AnyPointer::Reader value, capnp::Type type);
@@ -55,43 +55,13 @@ result<std::string> to_redacted_json(capnp::AnyPointer::Reader value, capnp::Typ
 /// Returns a field's default value as JSON, as the schema spells it out: the defaults of nested pointer
 /// fields are not added. Fails as `to_json_line` does. REQUIRES: the field is neither opaque nor a member of
 /// a union.
-result<std::string> default_to_json(capnp::StructSchema::Field field);
+result<std::string> default_to_json(const field_entry& field);
 
 /// Decodes base64 in the standard or the URL-safe alphabet, with or without padding (RFC 4648). Returns
 /// nullopt if `text` is invalid.
 std::optional<kj::Array<kj::byte>> decode_base64(std::string_view text);
 
-// --- Optional fields, wrappers and maps ----------------------------------------------------------------
-// They are declared in idl/troupe/annotations.capnp. A declaration that breaks the rules given there is
-// treated as an ordinary field or struct, because a peer's schema may not have passed the code generator.
-
-/// Returns true if the field has a wrapper type and is not optional. Like a number, it then always has a
-/// value.
-bool is_plain_wrapper(capnp::StructSchema::Field field);
-
 /// Returns the value inside a wrapper. REQUIRES: `wire::wrapped_value` accepts the wrapper's type.
 capnp::DynamicValue::Reader unwrap(const capnp::DynamicValue::Reader& wrapper);
-
-/// The key of a map entry. A string points into the message.
-using map_key = std::variant<bool, std::int64_t, std::uint64_t, std::string_view>;
-
-/// Returns a key as JSON spells it, without quotes or escapes.
-std::string key_text(const map_key& key);
-
-/// A `Troupe.Map` in a message, with its keys sorted and its duplicates resolved.
-struct map_index {
-  /// Reads all keys. Throws `kj::Exception` if the message is malformed. REQUIRES: `typed_map_of` accepts the
-  /// type of `map`.
-  explicit map_index(capnp::DynamicStruct::Reader map);
-
-  /// Returns the entry at one of the `positions`.
-  capnp::DynamicStruct::Reader entry(capnp::uint position) const {
-    return entries[position].as<capnp::DynamicStruct>();
-  }
-
-  wire::map_fields fields;
-  capnp::DynamicList::Reader entries;        // includes duplicates
-  std::map<map_key, capnp::uint> positions;  // of the last entry that has each key
-};
 
 }  // namespace troupe::reflection

@@ -5,6 +5,7 @@
 #include <troupe/reflection/json.hpp>
 
 #include "gateway/protobuf/grpc_messages.hpp"
+#include "reflection/json_mapping.hpp"
 #include "reflection/stream_position.hpp"
 
 namespace troupe::gateway {
@@ -30,7 +31,7 @@ class json_codec final : public message_codec {
       return true;
     }
     if (message.find_first_not_of(" \t\r") == std::string_view::npos) return false;
-    if (const auto filled = reflection::fill_item(message, *method_.param_item_type, item); !filled)
+    if (const auto filled = reflection::fill_item(message, *method_.entries.param_item, item); !filled)
       return filled.error();
     return true;
   }
@@ -40,7 +41,7 @@ class json_codec final : public message_codec {
     if (!method_.result_item_type)
       return reflection::to_json_text(results.getAs<capnp::DynamicStruct>(method_.results), max_bytes);
     return to_stream_entry(format_, "event: head\n",
-                           reflection::to_json_line(results, method_.results, max_bytes));
+                           reflection::to_json_line(results, *method_.entries.results, max_bytes));
   }
 
   result<std::string> encode_item(capnp::AnyPointer::Reader item, std::size_t max_bytes) const override {
@@ -51,7 +52,7 @@ class json_codec final : public message_codec {
       id_field = "id: " + *position + "\n";
     }
     return to_stream_entry(format_, id_field,
-                           reflection::to_json_line(item, *method_.result_item_type, max_bytes));
+                           reflection::to_json_line(item, *method_.entries.result_item, max_bytes));
   }
 
   std::vector<protobuf::error_message> encode_details(const call_error& failure) const override {

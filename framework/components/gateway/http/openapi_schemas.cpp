@@ -269,11 +269,10 @@ json_schema openapi_schemas::object_schema(capnp::StructSchema type) {
       properties[std::string(reflection::json_name(field.getProto()))] = field_schema(field);
   json schema = {{"type", "object"}, {"properties", std::move(properties)}, {"additionalProperties", false}};
   // The encoder writes every field that cannot be a null pointer.
-  const auto unset = capnp::AnyStruct::Reader().as<capnp::DynamicStruct>(type);
-  for (const auto field : wire::visible_fields(type))
-    if (!is_in_request_ && !reflection::is_union_member(field.getProto()) &&
-        (unset.has(field) || reflection::is_plain_wrapper(field)))
-      schema["required"].push_back(std::string(reflection::json_name(field.getProto())));
+  for (const auto& field : types_.of(type).fields())
+    if (!is_in_request_ && !field.is_hidden && !field.discriminant &&
+        (!field.type->is_pointer() || field.is_plain_wrapper()))
+      schema["required"].push_back(std::string(field.name));
   if (type.getUnionFields().size() > 0) schema["oneOf"] = union_alternatives(type);
   return schema;
 }
@@ -287,14 +286,15 @@ json_schema openapi_schemas::map_schema(capnp::Type key, capnp::Type value) {
 json_schema openapi_schemas::field_schema(capnp::StructSchema::Field field) {
   auto schema = schema_of(field.getType());
   const bool is_member = reflection::is_union_member(field.getProto());
-  if (is_member ? reflection::is_nullable_member(field) : reflection::may_be_absent(field)) {
+  if (is_member ? types_.of(field).is_nullable_member() : reflection::may_be_absent(field)) {
     const auto null_schema = schema_of(capnp_type::VOID);
     if (schema == null_schema) return schema;
     return {{"anyOf", json::array({std::move(schema), null_schema})}};
   }
   // A member gets no `default`, because tools that insert defaults would then set several members.
   if (!is_member && reflection::has_explicit_default(field.getProto()))
-    if (const auto text = reflection::default_to_json(field)) schema["default"] = json::parse(*text);
+    if (const auto text = reflection::default_to_json(types_.of(field)))
+      schema["default"] = json::parse(*text);
   return schema;
 }
 

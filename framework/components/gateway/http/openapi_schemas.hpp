@@ -15,6 +15,7 @@
 
 #include <capnp/schema.h>
 
+#include "reflection/type_table.hpp"
 #include "wire/annotations.hpp"
 
 namespace troupe::gateway {
@@ -50,6 +51,7 @@ class openapi_schemas {
   json map_schema(capnp::Type key, capnp::Type value);
   json field_schema(capnp::StructSchema::Field field);
 
+  reflection::type_table types_;
   bool is_in_request_ = false;
   json components_ = json::object();
   std::unordered_map<capnp::Schema, std::string, wire::schema_hash> names_;

@@ -32,7 +32,7 @@ result<void> decode_struct(const proto_type& type, std::string_view message,
 result<bool> decode_stream_item(const proto_type& type, const proto_field& stream, std::string_view message,
                                 capnp::AnyPointer::Builder item);
 /// Sets `item` to the empty or default value of `type`, which is a struct, a list, Text or Data.
-void init_default_item(capnp::Type type, capnp::AnyPointer::Builder item);
+void init_default_item(const reflection::type_entry& type, capnp::AnyPointer::Builder item);
 
 // --- Encoding ------------------------------------------------------------------------------------------
 // The functions accept untrusted values. They return `data_loss` if a value is malformed, is nested too

@@ -18,14 +18,13 @@
 
 #include "gateway/protobuf/conversion.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/value_targets.hpp"
-#include "wire/annotations.hpp"
+#include "reflection/value_builder.hpp"
 
 namespace troupe::protobuf {
 
 namespace {
 
-using reflection::element_target, reflection::field_target, reflection::pointer_target;
+using reflection::struct_builder, reflection::value_builder;
 
 /// One occurrence of a field in a message. The payload is the encoded value without its tag and length, or
 /// several values if they are packed. A record takes at least 2 bytes of input, and 12 bytes here.
@@ -41,12 +40,6 @@ using record_list = std::vector<field_record, detail::pool_allocator<field_recor
 using record_span = std::span<const field_record>;
 /// Marks the record of an unknown field. Its payload includes the tag.
 constexpr std::uint32_t unknown_field = std::numeric_limits<std::uint32_t>::max();
-
-/// Initializes a `$Troupe.wrapper` or a `Troupe.Map`, and returns its only field.
-field_target init_only_field(auto target) {
-  auto parent = target.init_struct();
-  return {parent, parent.getSchema().getFields()[0]};
-}
 
 // --- Scalars -------------------------------------------------------------------------------------------
 
@@ -76,55 +69,47 @@ std::uint64_t take_bits(std::string_view& input, wire_type type) {
 }
 
 template <class Narrow>
-Narrow narrow_integer(std::int64_t number, capnp::Type type, const value_path& path) {
+std::uint64_t narrow_integer(std::int64_t number, capnp::Type type, const value_path& path) {
   using limits = std::numeric_limits<Narrow>;
   if (!std::in_range<Narrow>(number))
     path.fail("is " + std::to_string(number) + ", but " + reflection::type_name(type) + " holds only " +
               std::to_string(limits::min()) + " to " + std::to_string(limits::max()));
-  return static_cast<Narrow>(number);
+  return static_cast<std::uint64_t>(number);
 }
 
-capnp::DynamicValue::Reader to_scalar(std::uint64_t bits, capnp::Type type, const value_path& path) {
+/// Converts `bits` from the wire to those of `type`. Throws `conversion_failure` if the value is out of
+/// range.
+std::uint64_t to_stored_bits(std::uint64_t bits, capnp::Type type, const value_path& path) {
   // Protobuf truncates a varint to the width of its field.
   const auto as_int32 = static_cast<std::int32_t>(bits);
   const auto as_uint32 = static_cast<std::uint32_t>(bits);
   switch (type.which()) {
     case capnp::schema::Type::BOOL:
-      return bits != 0;
+      return bits != 0 ? 1 : 0;
     case capnp::schema::Type::INT8:
       return narrow_integer<std::int8_t>(as_int32, type, path);
     case capnp::schema::Type::INT16:
       return narrow_integer<std::int16_t>(as_int32, type, path);
-    case capnp::schema::Type::INT32:
-      return as_int32;
-    case capnp::schema::Type::INT64:
-      return static_cast<std::int64_t>(bits);
     case capnp::schema::Type::UINT8:
       return narrow_integer<std::uint8_t>(as_uint32, type, path);
     case capnp::schema::Type::UINT16:
       return narrow_integer<std::uint16_t>(as_uint32, type, path);
-    case capnp::schema::Type::UINT32:
-      return as_uint32;
-    case capnp::schema::Type::FLOAT32:
-      return wire_format::DecodeFloat(as_uint32);
-    case capnp::schema::Type::FLOAT64:
-      return wire_format::DecodeDouble(bits);
     case capnp::schema::Type::ENUM:
-      return capnp::DynamicEnum(type.asEnum(), narrow_integer<std::uint16_t>(as_int32, type, path));
+      return narrow_integer<std::uint16_t>(as_int32, type, path);
     default:
       return bits;
   }
 }
 
 /// Reads one number, Bool or enum.
-void read_scalar(const value_type& type, std::string_view& input, auto target, const value_path& path) {
+void read_scalar(const value_type& type, std::string_view& input, value_builder target,
+                 const value_path& path) {
   auto bits = parse_at(path, [&] { return take_bits(input, wire_type_of(type)); });
   if (type.integers == integer_encoding::zigzag)
     bits = static_cast<std::uint64_t>(
         wire_format::ZigZagDecode64(type.source.isInt32() ? static_cast<std::uint32_t>(bits) : bits));
-  const auto value = to_scalar(bits, type.source, path);
-  if (!type.is_wrapped) return target.set(value);  // A stream item is always wrapped.
-  init_only_field(target).set(value);
+  bits = to_stored_bits(bits, type.source, path);
+  type.is_wrapped ? target.init_only_field().set_bits(bits) : target.set_bits(bits);
 }
 
 // --- Messages ------------------------------------------------------------------------------------------
@@ -140,7 +125,7 @@ class message_decoder {
   }
 
   void read_root(const proto_type& type, capnp::DynamicStruct::Builder output) {
-    read_struct(type, {&whole_input_, 1}, output, {});
+    read_struct(type, {&whole_input_, 1}, {*type.entry, output.as<capnp::AnyStruct>()}, {});
   }
 
   bool read_item(const proto_type& type, const proto_field& stream, capnp::AnyPointer::Builder item) {
@@ -148,8 +133,7 @@ class message_decoder {
     auto records = index_records(type, {&whole_input_, 1}, {});
     std::erase_if(records, [&](const field_record& record) { return &type.fields[record.field] != &stream; });
     if (records.empty()) return false;
-    read_value(stream.type, records, pointer_target{item, *wire::item_type(stream.source)},
-               {nullptr, stream.name});
+    read_value(stream.type, records, {*stream.item_entry, item}, {nullptr, stream.name});
     return true;
   }
 
@@ -211,8 +195,7 @@ class message_decoder {
     });
   }
 
-  void read_struct(const proto_type& type, record_span parts, capnp::DynamicStruct::Builder output,
-                   const value_path& path) {
+  void read_struct(const proto_type& type, record_span parts, struct_builder output, const value_path& path) {
     const nesting_guard guard(depth_);
     const auto records = index_records(type, parts, path);
     if (type.has_required_fields) check_required_fields(type, records, path);
@@ -220,7 +203,7 @@ class message_decoder {
       const auto end = std::find_if(first, records.end(),
                                     [&](const field_record& record) { return record.field != first->field; });
       if (first->field == unknown_field)
-        read_unknown_fields({first, end}, {output, *type.unknown_fields});
+        read_unknown_fields({first, end}, output[type.entry->fields()[*type.unknown_fields]]);
       else if (const auto& field = type.fields[first->field]; !field.is_stream)
         read_field(field, {first, end}, output, {&path, field.name});
       first = end;
@@ -233,36 +216,29 @@ class message_decoder {
         value_path{&path, type.fields[i].name}.fail_unset();
   }
 
-  void read_unknown_fields(record_span records, field_target target) const {
+  void read_unknown_fields(record_span records, value_builder target) const {
     capnp::uint size = 0;
     for (const auto& record : records) size += record.size;
-    auto* next = target.init(size).as<capnp::Data>().asChars().begin();
+    auto* next = target.init_bytes(size).data();
     for (const auto& record : records) next = std::ranges::copy(payload_of(record), next).out;
   }
 
-  void read_field(const proto_field& field, record_span records, capnp::DynamicStruct::Builder parent,
+  void read_field(const proto_field& field, record_span records, struct_builder& parent,
                   const value_path& path) {
-    if (field.named_union) parent = parent.get(*field.named_union).as<capnp::DynamicStruct>();
-    if (const auto blob = field.blob_index()) {
-      const auto pointer = parent.as<capnp::AnyStruct>().getPointerSection()[*blob];
-      return read_value(field.type, records, pointer_target{pointer, field.type.source}, path);
-    }
-    field_target target{parent, field.source};
-    if (field.label == field_label::repeated) return read_repeated(field, records, target, path);
+    if (field.label == field_label::repeated)
+      return read_repeated(field, records, parent[*field.entry], path);
     if (field.type.is_message() && field.type.named->kind == proto_type::form::optional_member) {
-      parent.clear(field.source);  // Selects the member even if its value is absent.
+      parent.clear(*field.entry);  // Selects the member even if its value is absent.
       return read_struct(*field.type.named, records, parent, path);
     }
-    if (field.type.source.isVoid()) target.set(capnp::VOID);
-    read_value(field.type, records, target, path);
+    read_value(field.type, records, parent[*field.entry], path);
   }
 
   /// Reads a singular field, or one element of a repeated field that cannot be packed.
-  template <class Target>
-  void read_value(const value_type& type, record_span records, Target target, const value_path& path) {
+  void read_value(const value_type& type, record_span records, value_builder target, const value_path& path) {
     if (wire_type_of(type) != wire_type::delimited) {
       auto input = payload_of(records.back());
-      return read_scalar(type, input, target, path);
+      return read_scalar(type, input, std::move(target), path);
     }
     if (type.named != nullptr && type.named->has_struct_fields()) {
       if (!path.index) reserve_structs(*type.named, 1, path);  // `read_list` has counted its elements.
@@ -271,40 +247,40 @@ class message_decoder {
     if (type.named != nullptr) {  // a list wrapper, a map wrapper or Void
       const nesting_guard guard(depth_);
       const auto elements = index_records(*type.named, records, path);
-      if (!type.source.isVoid()) read_repeated(type.named->fields.front(), elements, target, path);
+      if (!type.source.isVoid()) read_repeated(type.named->fields.front(), elements, std::move(target), path);
       return;
     }
     const auto bytes = payload_of(records.back());
     if (type.source.isText() && type.requires_utf8) path.require_utf8(bytes);
-    auto blob = target.init(records.back().size);
-    if (type.source.isText())
-      std::ranges::copy(bytes, blob.template as<capnp::Text>().begin());
-    else
-      std::ranges::copy(bytes, blob.template as<capnp::Data>().asChars().begin());
+    target.set_bytes(bytes);
   }
 
   /// Reads a list or a map. A map keeps entries that have the same key, because only the last one counts.
-  template <class Target>
-  void read_repeated(const proto_field& field, record_span records, Target target, const value_path& path) {
-    if (field.map_entry != nullptr) return read_list(field.type, records, init_only_field(target), path);
-    read_list(field.type, records, target, path);
+  void read_repeated(const proto_field& field, record_span records, value_builder target,
+                     const value_path& path) {
+    read_list(field.type, records, field.map_entry != nullptr ? target.init_only_field() : std::move(target),
+              path);
   }
 
-  template <class Target>
-  void read_list(const value_type& element, record_span records, Target target, const value_path& path) {
+  void read_list(const value_type& element, record_span records, value_builder target,
+                 const value_path& path) {
     const auto format = wire_type_of(element);
     std::size_t count = 0;
     for (const auto& record : records) count += count_values(record, format);
     if (element.source.isStruct()) reserve_structs(*element.named, count, path);
-    element_target next{target.init(static_cast<capnp::uint>(count)).template as<capnp::DynamicList>(), 0};
+    auto list = target.init_list(static_cast<capnp::uint>(count));
+    capnp::uint index = 0;
     for (const auto& record : records) {
       if (format == wire_type::delimited) {
-        read_value(element, {&record, 1}, next, {&path, {}, next.index});
-        ++next.index;
+        read_value(element, {&record, 1}, list[index], {&path, {}, index});
+        ++index;
         continue;
       }
-      for (auto input = payload_of(record); !input.empty(); ++next.index)
-        read_scalar(element, input, next, {&path, {}, next.index});
+      for (auto input = payload_of(record); !input.empty(); ++index) {
+        const value_path element_path{&path, {}, index};
+        if (index == count) element_path.fail("is truncated or is not in protobuf's wire format");
+        read_scalar(element, input, list[index], element_path);
+      }
     }
   }
 
@@ -318,7 +294,7 @@ class message_decoder {
 
   /// Counts `count` structs toward the limit. Call this before allocating them.
   void reserve_structs(const proto_type& type, std::size_t count, const value_path& path) {
-    struct_bytes_ += count * type.struct_bytes;
+    if (type.entry != nullptr) struct_bytes_ += count * type.entry->struct_bytes();
     if (struct_bytes_ > max_struct_bytes_)
       path.fail("would make the message larger than " + std::to_string(max_struct_bytes_) +
                 " bytes, the limit for input of this length; send fewer elements in one request");
@@ -339,9 +315,14 @@ result<void> decode_struct(const proto_type& type, std::string_view message,
   return catch_failures(code::invalid_argument, [&] { message_decoder(message).read_root(type, output); });
 }
 
-void init_default_item(capnp::Type type, capnp::AnyPointer::Builder item) {
-  pointer_target target{item, type};
-  type.isStruct() ? void(target.init_struct()) : void(target.init(0));
+void init_default_item(const reflection::type_entry& type, capnp::AnyPointer::Builder item) {
+  value_builder target(type, item);
+  if (type.is_struct())
+    target.init_struct();
+  else if (type.form == reflection::value_form::list)
+    target.init_list(0);
+  else
+    target.init_bytes(0);
 }
 
 result<bool> decode_stream_item(const proto_type& type, const proto_field& stream, std::string_view message,

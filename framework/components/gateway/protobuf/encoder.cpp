@@ -6,45 +6,38 @@
 #include <utility>
 #include <vector>
 
-#include <capnp/dynamic.h>
-
 #include "gateway/protobuf/conversion.hpp"
-#include "reflection/json_mapping.hpp"
-#include "wire/annotations.hpp"
-#include "wire/text.hpp"
+#include "reflection/value_reader.hpp"
 
 namespace troupe::protobuf {
 
 namespace {
 
-using reflection::read_pointer;
-using dynamic_value = capnp::DynamicValue::Reader;
+using reflection::value_form, reflection::value_reader;
 
 /// Returns the bits that represent a number, a Bool or an enum on the wire.
-std::uint64_t scalar_bits(const value_type& type, const dynamic_value& value) {
-  switch (value.getType()) {
-    case capnp::DynamicValue::STRUCT:
-      return scalar_bits(type, reflection::unwrap(value));
-    case capnp::DynamicValue::BOOL:
-      return value.as<bool>() ? 1 : 0;
-    case capnp::DynamicValue::INT:
-      return type.integers == integer_encoding::zigzag ? wire_format::ZigZagEncode64(value.as<std::int64_t>())
-                                                       : static_cast<std::uint64_t>(value.as<std::int64_t>());
-    case capnp::DynamicValue::ENUM:
-      return value.as<capnp::DynamicEnum>().getRaw();
-    case capnp::DynamicValue::FLOAT:
-      return type.source.isFloat32() ? wire_format::EncodeFloat(value.as<float>())
-                                     : wire_format::EncodeDouble(value.as<double>());
-    default:
-      return value.as<std::uint64_t>();
-  }
+std::uint64_t scalar_bits(const value_type& type, const value_reader& value) {
+  if (value.type().is_wrapper()) return scalar_bits(type, value.unwrapped());
+  if (value.type().form != value_form::signed_integer) return value.bits();
+  return type.integers == integer_encoding::zigzag ? wire_format::ZigZagEncode64(value.as_signed())
+                                                   : static_cast<std::uint64_t>(value.as_signed());
 }
 
 /// Returns true for the value that proto3 omits from a field without presence.
-bool is_zero(const value_type& type, const dynamic_value& value) {
-  if (type.source.isText()) return value.as<capnp::Text>().size() == 0;
-  if (type.source.isData()) return value.as<capnp::Data>().size() == 0;
+bool is_zero(const value_type& type, const value_reader& value) {
+  if (type.source.isText() || type.source.isData()) return value.bytes().empty();
   return !type.is_message() && scalar_bits(type, value) == 0;
+}
+
+/// Returns true if `field` is left out whenever it is unset.
+bool is_omitted_if_unset(const proto_field& field) {
+  return !field.entry->discriminant && !field.has_default && !field.is_required;
+}
+
+/// Returns true if the message leaves out `field` of the struct `parent`, which need not be read then.
+bool is_omitted(const proto_field& field, const value_reader& parent) {
+  if (field.is_stream) return true;
+  return is_omitted_if_unset(field) ? parent.is_unset(*field.entry) : !parent.is_active(*field.entry);
 }
 
 /// Writes one message. Its functions throw `conversion_failure` or `kj::Exception`.
@@ -56,18 +49,16 @@ class message_encoder {
 
   std::string take() { return std::move(output_); }
 
-  void write_struct(const proto_type& type, capnp::DynamicStruct::Reader reader, const value_path& path) {
+  void write_struct(const proto_type& type, const value_reader& value, const value_path& path) {
     const nesting_guard guard(depth_);
     count_visits(type.fields.size());
-    const auto stored = reader.as<capnp::AnyStruct>();
     for (const auto& field : type.fields)
-      if (!field.is_stream && !field.omission.is_unset_in(stored))
-        write_field(field, reader, {&path, field.name});
-    if (type.unknown_fields && reader.has(*type.unknown_fields))
-      write_unknown_fields(type, wire::bytes_of(reader.get(*type.unknown_fields).as<capnp::Data>()));
+      if (!is_omitted(field, value)) write_field(field, value, {&path, field.name});
+    if (type.unknown_fields)
+      write_unknown_fields(type, value.get(type.entry->fields()[*type.unknown_fields]).bytes());
   }
 
-  void write_item(const proto_field& stream, const dynamic_value& item) {
+  void write_item(const proto_field& stream, const value_reader& item) {
     const nesting_guard guard(depth_);
     write_value(stream, item, {nullptr, stream.name});
   }
@@ -92,34 +83,29 @@ class message_encoder {
     });
   }
 
-  void write_field(const proto_field& field, capnp::DynamicStruct::Reader parent, const value_path& path) {
-    if (field.label == field_label::repeated) return write_repeated(field, parent.get(field.source), path);
+  void write_field(const proto_field& field, const value_reader& parent, const value_path& path) {
+    if (field.label == field_label::repeated) return write_repeated(field, parent.get(*field.entry), path);
     const bool in_oneof = field.label == field_label::oneof_member;
-    if (field.named_union) parent = parent.get(*field.named_union).as<capnp::DynamicStruct>();
     if (in_oneof && field.type.is_message() && field.type.named->kind == proto_type::form::optional_member)
       return write_value(field, parent, path);
     if (!in_oneof && field.type.source.isVoid()) return;
-    const auto blob = field.blob_index();
-    if (!blob && !parent.has(field.source)) {  // a null pointer
+    if (!is_omitted_if_unset(field) && parent.is_null(*field.entry)) {
       if (field.is_required) path.fail_unset();
       if (in_oneof || field.has_default) write_default(field, parent, path);
       return;
     }
-    const auto value =
-        blob ? read_pointer(parent.as<capnp::AnyStruct>().getPointerSection()[*blob], field.type.source)
-             : parent.get(field.source);
+    const auto value = parent.get(*field.entry);
     if (field.label != field_label::none || !is_zero(field.type, value)) write_value(field, value, path);
   }
 
   /// Writes the value that a null pointer reads as. That value is infinite if it contains the same field
   /// again. Such a repetition is left unset, or is an empty message if it must select a member of a union.
-  void write_default(const proto_field& field, capnp::DynamicStruct::Reader parent, const value_path& path) {
+  void write_default(const proto_field& field, const value_reader& parent, const value_path& path) {
     if (std::ranges::find(open_defaults_, &field) == open_defaults_.end()) {
       open_defaults_.push_back(&field);
-      write_value(field, parent.get(field.source), path);
+      write_value(field, parent.get(*field.entry), path);
       open_defaults_.pop_back();
-    } else if (field.label == field_label::oneof_member &&
-               field.source.getProto().getDiscriminantValue() != 0) {
+    } else if (field.label == field_label::oneof_member && field.entry->discriminant != 0) {
       const nesting_guard guard(depth_);
       write_tag(field, wire_type::delimited);
       write_bytes({});
@@ -127,20 +113,18 @@ class message_encoder {
   }
 
   /// Writes a singular field, or one element of a repeated field that is not packed.
-  void write_value(const proto_field& field, const dynamic_value& value, const value_path& path) {
+  void write_value(const proto_field& field, const value_reader& value, const value_path& path) {
     const auto format = wire_type_of(field.type);
     write_tag(field, format);
     if (format != wire_type::delimited) return write_scalar(format, scalar_bits(field.type, value));
-    if (field.type.source.isData()) return write_bytes(wire::bytes_of(value.as<capnp::Data>()));
-    if (field.type.source.isText()) {
-      const auto text = wire::view_of(value.as<capnp::Text>());
-      write_bytes(text);
-      if (field.type.requires_utf8) path.require_utf8(text);
+    if (field.type.source.isText() || field.type.source.isData()) {
+      write_bytes(value.bytes());
+      if (field.type.source.isText() && field.type.requires_utf8) path.require_utf8(value.bytes());
       return;
     }
     write_delimited([&] {
       const auto& message = *field.type.named;
-      if (message.has_struct_fields()) return write_struct(message, value.as<capnp::DynamicStruct>(), path);
+      if (message.has_struct_fields()) return write_struct(message, value, path);
       const nesting_guard guard(depth_);
       if (!message.fields.empty()) write_repeated(message.fields.front(), value, path);
     });
@@ -150,22 +134,20 @@ class message_encoder {
   void write_map(const proto_field& field, const reflection::map_index& map, const value_path& path) {
     count_visits(map.entries.size());
     for (const auto& [key, position] : map.positions) {
-      const auto entry = map.entry(position);
+      const auto entry = map.entries[position];
       const value_path entry_path{&path, {}, position};
       write_tag(field, wire_type::delimited);
       write_delimited([&] {
         const nesting_guard guard(depth_);
         for (const auto& part : field.map_entry->fields)
-          write_value(part, entry.get(part.source), {&entry_path, part.name});
+          write_value(part, entry.get(*part.entry), {&entry_path, part.name});
       });
     }
   }
 
   /// Writes a list or a map.
-  void write_repeated(const proto_field& field, const dynamic_value& value, const value_path& path) {
-    if (field.map_entry != nullptr)
-      return write_map(field, reflection::map_index(value.as<capnp::DynamicStruct>()), path);
-    const auto list = value.as<capnp::DynamicList>();
+  void write_repeated(const proto_field& field, const value_reader& list, const value_path& path) {
+    if (field.map_entry != nullptr) return write_map(field, reflection::map_index(list), path);
     if (list.size() == 0) return;
     require_space(list.size());  // Each element takes at least one byte.
     const auto format = wire_type_of(field.type);
@@ -175,7 +157,7 @@ class message_encoder {
     }
     write_tag(field, wire_type::delimited);
     write_delimited([&] {
-      for (const auto element : list) write_scalar(format, scalar_bits(field.type, element));
+      for (capnp::uint i = 0; i < list.size(); ++i) write_scalar(format, scalar_bits(field.type, list[i]));
     });
   }
 
@@ -184,6 +166,8 @@ class message_encoder {
     write_varint(0);  // Most lengths fit into this one byte, and then the content does not have to move.
     const auto start = output_.size();
     write_content();
+    if (output_.size() - start < 0x80)
+      return void(output_[start - 1] = static_cast<char>(output_.size() - start));
     std::string length;
     proto_layout::append_varint(length, output_.size() - start);
     require_space(length.size() - 1);
@@ -231,7 +215,7 @@ result<std::string> encode_struct(const proto_type& type, capnp::AnyPointer::Rea
                                   std::size_t max_bytes) {
   return catch_failures(code::data_loss, [&] {
     message_encoder encoder(max_bytes);
-    encoder.write_struct(type, value.getAs<capnp::DynamicStruct>(type.source.asStruct()), {});
+    encoder.write_struct(type, {*type.entry, value}, {});
     return encoder.take();
   });
 }
@@ -240,7 +224,7 @@ result<std::string> encode_stream_item(const proto_field& stream, capnp::AnyPoin
                                        std::size_t max_bytes) {
   return catch_failures(code::data_loss, [&] {
     message_encoder encoder(max_bytes);
-    encoder.write_item(stream, read_pointer(item, *wire::item_type(stream.source)));
+    encoder.write_item(stream, {*stream.item_entry, item});
     return encoder.take();
   });
 }

@@ -92,12 +92,8 @@ class imported_builder {
   proto_type& add_type(proto_type::form kind, capnp::StructSchema source, const Descriptor& descriptor) {
     const auto layout = source.getProto().getStruct();
     require_match(!layout.getIsGroup() && layout.getDiscriminantCount() == 0, descriptor.full_name());
-    const std::size_t words = 0u + layout.getDataWordCount() + layout.getPointerCount();
-    return file_.types.emplace_back(proto_type{.kind = kind,
-                                               .name = descriptor.full_name(),
-                                               .source = source,
-                                               .struct_bytes = words * sizeof(capnp::word),
-                                               .is_imported = true});
+    return file_.types.emplace_back(
+        proto_type{.kind = kind, .name = descriptor.full_name(), .source = source, .is_imported = true});
   }
 
   const proto_type* map_message(capnp::StructSchema source, const Descriptor& descriptor) {
@@ -167,7 +163,7 @@ class imported_builder {
     for (const auto source : type.source.asStruct().getFields()) {
       if (wire::find_annotation(source.getProto().getAnnotations(), wire::proto_unknown_annotation.id)) {
         require_match(source.getType().isData(), type.name);
-        type.unknown_fields = source;
+        type.unknown_fields = source.getIndex();
       }
       if (!source.getProto().isGroup()) {
         add_field(type, message, source);
@@ -178,7 +174,6 @@ class imported_builder {
           require_match(field->label == field_label::optional, type.name);
           field->label = field_label::oneof_member;
           field->oneof_index = oneof_count;
-          field->named_union = source;
         }
       ++oneof_count;
     }

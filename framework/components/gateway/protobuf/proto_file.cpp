@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 #include <map>
 #include <set>
 #include <tuple>
@@ -162,11 +161,7 @@ class file_builder {
   }
 
   proto_type& add_structure(capnp::StructSchema source) {
-    const auto layout = source.getProto().getStruct();
-    const std::size_t words =
-        layout.getIsGroup() ? 0u : 0u + layout.getDataWordCount() + layout.getPointerCount();
-    return file_.types.emplace_back(proto_type{
-        .kind = proto_type::form::structure, .source = source, .struct_bytes = words * sizeof(capnp::word)});
+    return file_.types.emplace_back(proto_type{.kind = proto_type::form::structure, .source = source});
   }
 
   proto_type& add_method_message(capnp::StructSchema source, const std::string& name, std::string list_name) {
@@ -387,41 +382,21 @@ proto_file generate_file(const std::string& service, std::span<const reflection:
   return file;
 }
 
+void link_entries(proto_type& type, const reflection::type_table& table) {
+  using enum proto_type::form;
+  if (type.kind == structure || type.kind == map_entry) type.entry = &table.of(type.source.asStruct());
+  if (type.kind == list_wrapper) return;
+  for (auto& field : type.fields) {
+    field.entry = &table.of(field.source);
+    if (field.is_stream) field.item_entry = &table.of(*wire::item_type(field.source));
+  }
+}
+
 }  // namespace
 
-unset_check::unset_check(capnp::StructSchema::Field field) {
-  // The widths of the types from Void to Float64.
-  constexpr std::array<std::uint8_t, 12> widths = {0, 1, 8, 16, 32, 64, 8, 16, 32, 64, 32, 64};
-  const auto proto = field.getProto();
-  if (reflection::is_union_member(proto)) {
-    kind_ = evidence::other_member;
-    width_ = 16;
-    discriminant_ = proto.getDiscriminantValue();
-    offset_ = field.getContainingStruct().getProto().getStruct().getDiscriminantOffset();
-  } else if (proto.isSlot() && !field.getType().isVoid()) {
-    const auto type = static_cast<std::size_t>(field.getType().which());
-    width_ = field.getType().isEnum() ? 16 : type < widths.size() ? widths[type] : 0;
-    kind_ = width_ > 0 ? evidence::zero_bits : evidence::null_pointer;
-    offset_ = proto.getSlot().getOffset();
-  }
-}
-
-bool unset_check::is_unset_in(capnp::AnyStruct::Reader owner) const {
-  if (kind_ == evidence::none) return false;
-  if (kind_ == evidence::null_pointer) {
-    const auto pointers = owner.getPointerSection();
-    return offset_ >= pointers.size() || pointers[offset_].isNull();
-  }
-  // A struct from an older schema may be shorter, and then reads as zero.
-  const auto data = owner.getDataSection();
-  const auto bit = std::size_t{offset_} * width_;
-  std::uint64_t bits = 0;
-  if (bit / 8 < data.size()) std::memcpy(&bits, &data[bit / 8], std::min(sizeof bits, data.size() - bit / 8));
-  bits = bits >> bit % 8 & ~std::uint64_t{0} >> (64 - width_);
-  return kind_ == evidence::zero_bits ? bits == 0 : bits != discriminant_;
-}
-
 const proto_field* proto_type::find_field(std::uint32_t number) const {
+  // Most messages number their fields from 1 without gaps.
+  if (number - 1 < fields.size() && fields[number - 1].number == number) return &fields[number - 1];
   const auto found = std::ranges::lower_bound(fields, number, {}, &proto_field::number);
   return found != fields.end() && found->number == number ? &*found : nullptr;
 }
@@ -445,10 +420,7 @@ result<proto_file> map_service(const std::string& service, std::span<const refle
     const bool is_imported = !methods.empty() && !methods.front().proto_descriptors.empty();
     auto file = is_imported ? map_imported_service(service, methods) : generate_file(service, methods);
     for (auto& type : file.types)
-      for (auto& field : type.fields)
-        if (type.kind == proto_type::form::structure &&
-            (field.label == field_label::oneof_member || (!field.has_default && !field.is_required)))
-          field.omission = unset_check(field.source);
+      if (!methods.empty()) link_entries(type, methods.front().entries.params->table);
     return file;
   } catch (const unmappable_service& problem) {
     return failure(problem.reason);

@@ -19,6 +19,7 @@
 #include <troupe/result.hpp>
 
 #include "gateway/protobuf/service_mapping.hpp"
+#include "reflection/type_table.hpp"
 
 namespace troupe::protobuf {
 
@@ -39,31 +40,6 @@ struct value_type {
   bool is_message() const { return named != nullptr && !source.isEnum(); }
 };
 
-/// A fast check that a field is not set. Most fields of a typical message are not, and Cap'n Proto's dynamic
-/// API would look up the type of each one.
-class unset_check {
- public:
-  /// Creates a check that never finds the field unset.
-  unset_check() = default;
-  explicit unset_check(capnp::StructSchema::Field field);
-
-  /// For a member of a union, returns true if another member is active. For any other field, returns true if
-  /// it is stored as zero or as a null pointer. `owner` is the struct that stores the field.
-  bool is_unset_in(capnp::AnyStruct::Reader owner) const;
-  /// Returns the field's position in the pointer section, if it is a pointer outside any union.
-  std::optional<std::uint32_t> pointer_index() const {
-    return kind_ == evidence::null_pointer ? std::optional(offset_) : std::nullopt;
-  }
-
- private:
-  enum class evidence : std::uint8_t { none, null_pointer, zero_bits, other_member };
-
-  evidence kind_ = evidence::none;
-  std::uint8_t width_ = 0;          // in bits
-  std::uint16_t discriminant_ = 0;  // of the field
-  std::uint32_t offset_ = 0;        // in pointers, or in multiples of `width_`
-};
-
 enum class field_label : std::uint8_t { none, optional, repeated, oneof_member };
 
 struct proto_field {
@@ -80,22 +56,13 @@ struct proto_field {
   bool is_stream = false;
   /// Set for a `map<K, V>`. As in protobuf's descriptors, that is a repeated field of this message type.
   proto_type* map_entry = nullptr;
-  /// In a structure, lets the encoder skip the field.
-  unset_check omission{};
+  const reflection::field_entry* entry = nullptr;      // of `source`
+  const reflection::type_entry* item_entry = nullptr;  // set if `is_stream`
 
   // The other members differ from their defaults only in an imported message.
   bool is_packed = true;
   bool is_required = false;
-  /// For a member of a oneof, the position of the oneof in its message, and the named union that holds
-  /// `source`.
-  std::uint32_t oneof_index = 0;
-  std::optional<capnp::StructSchema::Field> named_union{};
-
-  /// Returns the position of a singular Text or Data that needs no lookup through Cap'n Proto's dynamic API.
-  std::optional<std::uint32_t> blob_index() const {
-    const bool is_blob = label != field_label::repeated && (type.source.isText() || type.source.isData());
-    return is_blob ? omission.pointer_index() : std::nullopt;
-  }
+  std::uint32_t oneof_index = 0;  // for a member of a oneof, the position of the oneof in its message
 };
 
 /// A message or an enum.
@@ -111,18 +78,18 @@ struct proto_type {
   };
 
   form kind = form::empty;
-  std::string name{};                       // relative to the package, such as "CartTypes.Order.Line"
-  capnp::Schema source{};                   // set for a structure, a map entry and an enumeration
-  std::size_t struct_bytes = 0;             // the size of the Cap'n Proto struct; 0 for a group
-  std::vector<proto_field> fields{};        // sorted by number
-  std::string oneof_name{};                 // empty if no field is a member of a oneof
-  std::vector<std::string> values{};        // the names of an enum's values, indexed by number
-  std::vector<const proto_type*> nested{};  // excludes map entries
+  std::string name{};                             // relative to the package, such as "CartTypes.Order.Line"
+  capnp::Schema source{};                         // set for a structure, a map entry and an enumeration
+  const reflection::type_entry* entry = nullptr;  // of `source`, if that is a struct
+  std::vector<proto_field> fields{};              // sorted by number
+  std::string oneof_name{};                       // empty if no field is a member of a oneof
+  std::vector<std::string> values{};              // the names of an enum's values, indexed by number
+  std::vector<const proto_type*> nested{};        // excludes map entries
   /// True if a .proto file defines the message. Protobuf's rule then applies that a field with the wrong wire
   /// type is unknown. In any other message, such a field shows that the client has a different definition.
   bool is_imported = false;
   bool has_required_fields = false;
-  std::optional<capnp::StructSchema::Field> unknown_fields{};  // the field with `$Proto.unknown`
+  std::optional<capnp::uint> unknown_fields{};  // the index of the field with `$Proto.unknown`
 
   bool is_enum() const { return kind == form::enumeration; }
   /// Returns true if each field stands for a field of the Cap'n Proto struct that the message stands for.

@@ -41,7 +41,7 @@ struct message_converter {
       }
       auto has_item = decode_stream_item(type, *item_field, binary, item);
       if (!has_item || *has_item || may_lack_item) return has_item;
-      init_default_item(*item_type, item);
+      init_default_item(*item_field->item_entry, item);
       return true;
     });
   }

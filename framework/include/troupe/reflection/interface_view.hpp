@@ -21,6 +21,9 @@
 
 namespace troupe::reflection {
 
+class type_entry;
+class type_table;
+
 /// Describes one method. Its schemas are valid only as long as the `interface_view` that contains it.
 struct method_view {
   method_info info;
@@ -56,6 +59,10 @@ struct method_view {
   /// method.
   std::string_view proto_name;
   std::string_view proto_descriptors;
+  /// For internal use. The types above, as the converters need them. An item type is null without a stream.
+  struct {
+    const type_entry *params = nullptr, *results = nullptr, *param_item = nullptr, *result_item = nullptr;
+  } entries;
 
   /// Returns the signature in IDL syntax: "get (user :Text) -> (items :List(Item))".
   std::string signature() const;
@@ -112,6 +119,7 @@ class interface_view {
   std::string policy_;
   std::string conflicts_;
   std::unique_ptr<capnp::SchemaLoader> loader_;  // owns the data that the schemas point to
+  std::shared_ptr<const type_table> types_;
   capnp::InterfaceSchema schema_;
   std::vector<method_view> methods_;
 };
