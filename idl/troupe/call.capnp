@@ -295,6 +295,14 @@ struct Deduplication {
   senderNode @6 :Text;
   senderPrincipal @7 :Text;
   # For a delivery, the node that sent the message, and the principal of its certificate if it has one.
+
+  firstSettled @8 :UInt64;
+  endOfSettled @9 :UInt64;
+  # The router's calls from `firstSettled` up to, but not including, `endOfSettled` have ended, and none of their
+  # attempts was lost. No attempt of them can still arrive, so all actors may forget them.
+  followsLoss @10 :Bool;
+  # True if a lost attempt of an earlier call to this actor may still arrive. Only this call's `oldestOpen` rejects that
+  # attempt, so the actor must not forget this call when it is settled.
 }
 
 struct EndUser {

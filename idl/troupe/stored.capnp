@@ -102,6 +102,7 @@ struct LoggedCall {
   headers @10 :List(MessageCall.Entry);
   trailers @11 :List(MessageCall.Entry);
   # The metadata that the handler has added to its response.
+  followsLoss @12 :Bool;
 
   enum Outcome {
     noEffect @0;

@@ -62,7 +62,7 @@ void record_requests(messages& recorded) {
   request.set_cost(2.5);
   request.set_layout("layout");
   request.set_client_timeout(1250ms);
-  request.set_deduplication({1, 2, 3, 4, 5ms, 6, "web-1", "node:web-1"});
+  request.set_deduplication({1, 2, {3}, 4, 5ms, 6, "web-1", "node:web-1"});
   request.set_waiting_turns(std::vector<wire::waiting_turn>{{13, "bank.Account 'ann'", true}});
   recorded["request.extension"] = serialize(request.message());
 }
@@ -225,7 +225,7 @@ TEST_CASE("a recorded request has the same extension") {
     CHECK(std::tuple(user.subject(), user.issuer()) == std::tuple("ann", "https://issuer"));
     CHECK(user.claims() == metadata_list{{"role", "clerk"}});
     const auto call = wire::read_deduplication(request).value();
-    CHECK(std::tuple(call.router, call.sequence, call.oldest_open, call.lost_attempts, call.age,
+    CHECK(std::tuple(call.router, call.sequence, call.earlier.oldest_open, call.lost_attempts, call.age,
                      call.delivery) == std::tuple(1u, 2u, 3u, 4u, 5ms, 6u));
     CHECK(std::tuple(call.sender_node, call.sender_principal) == std::tuple("web-1", "node:web-1"));
     const auto turn = wire::read_waiting_turns(request).at(0);

@@ -134,8 +134,8 @@ void check_request_extension(const wire::message& message, const wire::request_h
     const auto fields = wire::read_deduplication(message);
     if (!fields) return;
     expect(fields->age >= 0s && fields->age <= 24h, "the age of a call is between 0 and 24 hours");
-    consume(fields->router ^ fields->sequence ^ fields->oldest_open ^ fields->lost_attempts ^
-            fields->delivery);
+    consume(fields->router ^ fields->sequence ^ fields->earlier.oldest_open ^ fields->earlier.settled.end ^
+            fields->lost_attempts ^ fields->delivery);
     consume(fields->sender_node);
     consume(fields->sender_principal);
   });

@@ -383,9 +383,10 @@ void router_actor::stamp_request(outgoing_call& call, const send_attempt& comman
   if (call.client_deadline != never) call.envelope().set_client_timeout(call.client_deadline - now);
   // A read has no sequence number, but its actor must know of lost attempts to detect that it crashes nodes.
   if (call.sequence == 0 && (command.lost_attempts == 0 || !is_actor_call(spec) || spec.pinned_node)) return;
-  const auto oldest_open = call.sequence != 0 ? open_actor_calls_.oldest(*spec.affinity) : 0;
+  const auto earlier =
+      call.sequence != 0 ? open_actor_calls_.acknowledge(*spec.affinity, now) : rpc::acknowledgment();
   call.envelope().set_deduplication(
-      {router_id_, call.sequence, oldest_open, command.lost_attempts, now - call.started});
+      {router_id_, call.sequence, earlier, command.lost_attempts, now - call.started});
 }
 
 void router_actor::perform(cancel_attempt command) {
@@ -442,7 +443,8 @@ void router_actor::run_at(time_point due, std::function<void()> work) {
 
 call_ptr router_actor::take_call(call_id id) {
   auto call = std::move(calls_[router_core::slot_of(id)]);
-  if (call->sequence != 0) open_actor_calls_.end(*call->spec.affinity, call->sequence);
+  if (call->sequence != 0)
+    open_actor_calls_.end(*call->spec.affinity, call->sequence, core_.history(id), call->spec.deadline);
   return call;
 }
 

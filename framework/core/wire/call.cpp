@@ -152,7 +152,10 @@ void request_envelope::set_deduplication(const deduplication& fields) {
   auto builder = edit(extension_).getDeduplication();
   builder.setRouter(fields.router);
   builder.setSequence(fields.sequence);
-  builder.setOldestOpen(fields.oldest_open);
+  builder.setOldestOpen(fields.earlier.oldest_open);
+  builder.setFirstSettled(fields.earlier.settled.first);
+  builder.setEndOfSettled(fields.earlier.settled.end);
+  builder.setFollowsLoss(fields.earlier.follows_loss);
   builder.setLostAttempts(fields.lost_attempts);
   builder.setAgeMicros(to_micros(fields.age));
   if (fields.delivery == 0) return;
@@ -276,7 +279,9 @@ std::optional<deduplication> read_deduplication(const message& source) {
   return deduplication{
       .router = reader.getRouter(),
       .sequence = reader.getSequence(),
-      .oldest_open = reader.getOldestOpen(),
+      .earlier = {reader.getOldestOpen(),
+                  {reader.getFirstSettled(), reader.getEndOfSettled()},
+                  reader.getFollowsLoss()},
       .lost_attempts = reader.getLostAttempts(),
       .age = std::chrono::microseconds(std::min(reader.getAgeMicros(), to_micros(max_timeout))),
       .delivery = reader.getDelivery(),

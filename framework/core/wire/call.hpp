@@ -29,6 +29,7 @@
 #include <troupe/time.hpp>
 #include <troupe/trace_context.hpp>
 
+#include "base/rpc/acknowledgment.hpp"
 #include "base/rpc/attempt_outcome.hpp"
 #include "base/rpc/call_cost.hpp"
 #include "base/rpc/load_report.hpp"
@@ -88,7 +89,7 @@ struct waiting_turn {
 struct deduplication {
   std::uint64_t router = 0;
   std::uint64_t sequence = 0;
-  std::uint64_t oldest_open = 0;
+  rpc::acknowledgment earlier{};
   std::uint32_t lost_attempts = 0;
   duration age{0};
   std::uint64_t delivery = 0;

@@ -63,6 +63,41 @@ TEST_CASE("the call log keeps only unfinished calls, and rejects late attempts o
   CHECK(calls.count_entries() == 0);
 }
 
+TEST_CASE("a write drops the settled calls of other callers, unless one of them rejects a late attempt") {
+  call_log_fixture calls;
+  const auto settle = [&](const std::string& caller, rpc::sequence_range range) {
+    calls.run([&](activation& actor) {
+      return actor.storage().runtime().settled.add(caller + '\0', range, calls.now), do_nothing();
+    });
+  };
+  auto after_loss = calls.numbered(2, 2);
+  after_loss.follows_loss = true;
+  calls.record(after_loss);
+  settle("ann", {2, 3});
+  for (int caller = 0; caller < 100; ++caller) {
+    calls.record(calls.numbered(7, 7, std::to_string(caller)));
+    if (caller > 0) settle(std::to_string(caller), {1, 8});
+  }
+  CHECK(calls.count_entries() == 0);
+  CHECK(calls.decide(calls.numbered(1, 1)) == "ABORTED");
+  CHECK(calls.decide(calls.numbered(7, 7, "0")) == "replay");
+}
+
+TEST_CASE("the reports of settled calls take bounded memory") {
+  settled_calls settled;
+  const time_point start{1h};
+  for (std::uint64_t first = 0; first < 1000; first += 10) settled.add("ann", {first, first + 5}, start);
+  CHECK(settled.contains("ann", 994));
+  CHECK_FALSE(settled.contains("ann", 995));
+  CHECK_FALSE(settled.contains("ann", 4));
+  for (std::size_t i = 0; i < settled_calls::max_callers; ++i) settled.add(std::to_string(i), {1, 2}, start);
+  settled.add("bob", {1, 2}, start);
+  CHECK_FALSE(settled.contains("bob", 1));
+  settled.add("bob", {1, 2}, start + 11min);
+  CHECK(settled.contains("bob", 1));
+  CHECK_FALSE(settled.contains("ann", 994));
+}
+
 TEST_CASE("after a failed attempt the call log admits later attempts but not earlier ones") {
   call_log_fixture calls;
   SUBCASE("in the head row") {}

@@ -2,6 +2,7 @@ troupe_add_test(router
   SOURCES
     call_error_test.cpp
     peer_connections_test.cpp
+    open_actor_calls_test.cpp
     open_streams_test.cpp
     channel_impl_test.cpp
     shared_budgets_test.cpp

@@ -192,7 +192,8 @@ TEST_CASE("a request has an extension only if a rare field is set, and a copy ha
   original.set_origin_identity("spiffe://shop/client/web");
   original.set_on_behalf_of("user:ann");
   original.set_user(end_user("ann", "https://issuer").add_claim("role", "clerk"));
-  original.set_deduplication({.router = 1, .sequence = 2, .oldest_open = 3, .lost_attempts = 4, .age = 5ms});
+  original.set_deduplication(
+      {.router = 1, .sequence = 2, .earlier = {3, {6, 7}, true}, .lost_attempts = 4, .age = 5ms});
   original.set_waiting_turns(turns);
   copy.begin_copy(original);
   for (auto* envelope : {&original, &copy}) {
@@ -209,7 +210,10 @@ TEST_CASE("a request has an extension only if a rare field is set, and a copy ha
     const auto fields = read_deduplication(*message).value();
     CHECK(fields.router == 1);
     CHECK(fields.sequence == 2);
-    CHECK(fields.oldest_open == 3);
+    CHECK(fields.earlier.oldest_open == 3);
+    CHECK(fields.earlier.settled.first == 6);
+    CHECK(fields.earlier.settled.end == 7);
+    CHECK(fields.earlier.follows_loss);
     CHECK(fields.lost_attempts == 4);
     CHECK(fields.age == 5ms);
     const auto received_turns = read_waiting_turns(*message);

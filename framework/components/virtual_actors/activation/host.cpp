@@ -71,9 +71,10 @@ call_identity identify_call(const context& ctx, const wire::deduplication& field
       .caller =
           encode_number(request.head.caller->id.node.value) + encode_number(fields.router) + peer + '\0',
       .sequence = fields.sequence,
-      .oldest_open = std::min(fields.oldest_open, fields.sequence),
+      .oldest_open = std::min(fields.earlier.oldest_open, fields.sequence),
       .lost_attempts = fields.lost_attempts,
-      .keep_until = now + to_micros(std::min(request.head.attempt.remaining, retention)) + margin};
+      .keep_until = now + to_micros(std::min(request.head.attempt.remaining, retention)) + margin,
+      .follows_loss = fields.earlier.follows_loss};
   // A node, including a gateway, acknowledges its results. A client may choose not to.
   if (is_external_principal(peer)) identity.account = hash_of(identity.caller.substr(16)) | 1;
   add_idempotency_key(identity, ctx, now + to_micros(runtime.options.idempotency_window) + margin);
@@ -97,8 +98,9 @@ attempt_identity identify_attempt(const context& ctx, const method_descriptor& m
     throw framework_error(code::permission_denied, "only an actor's owner may deliver its durable messages");
   attempt_identity attempt{.delivery = fields->delivery};
   if (fields->lost_attempts > 0) attempt.retry_age = fields->age;
-  if (fields->sequence != 0 && !is_read_only(method))
-    attempt.call = identify_call(ctx, *fields, method, runtime);
+  if (fields->sequence == 0 || is_read_only(method)) return attempt;
+  attempt.call = identify_call(ctx, *fields, method, runtime);
+  runtime.settled.add(attempt.call->caller, fields->earlier.settled, runtime.now());
   return attempt;
 }
 

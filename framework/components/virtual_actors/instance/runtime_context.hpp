@@ -20,6 +20,7 @@
 #include "runtime/budget.hpp"
 #include "virtual_actors/instance/actor_totals.hpp"
 #include "virtual_actors/instance/instance_group.hpp"
+#include "virtual_actors/instance/settled_calls.hpp"
 #include "virtual_actors/instance/suspect_limiter.hpp"
 #include "virtual_actors/sharding/directory.hpp"
 #include "virtual_actors/sharding/membership_snapshot.hpp"
@@ -120,6 +121,7 @@ struct runtime_context {
   mutable std::list<std::function<void()>> interrupters;
   mutable std::size_t background_operations = 0;            // those in flight for work that has no caller
   mutable std::map<std::uint64_t, std::uint32_t> restarts;  // see `keeps_losing_commits` in suspects.cpp
+  mutable settled_calls settled;
   mutable actor_totals counters;
   mutable std::string last_store_error;  // the store's own message, which only operators may see
 };

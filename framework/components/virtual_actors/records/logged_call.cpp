@@ -7,13 +7,13 @@ namespace troupe::virtual_actors {
 
 logged_call logged_call::read(stored::LoggedCall::Reader source) {
   KJ_REQUIRE(source.hasCaller(), "a logged call has no caller");
-  return {
-      {std::string(wire::bytes_of(source.getCaller())), source.getSequence(), source.getOldestOpen(),
-       source.getLostAttempts(), source.getKeepUntil(),
-       std::string(wire::bytes_of(source.getIdempotencyKey())), source.getFingerprint(), source.getAccount()},
-      source.getOutcome(),
-      flat_struct::copy_of(source.getResults()),
-      {read_metadata(source.getHeaders()), read_metadata(source.getTrailers())}};
+  return {{std::string(wire::bytes_of(source.getCaller())), source.getSequence(), source.getOldestOpen(),
+           source.getLostAttempts(), source.getKeepUntil(),
+           std::string(wire::bytes_of(source.getIdempotencyKey())), source.getFingerprint(),
+           source.getAccount(), source.getFollowsLoss()},
+          source.getOutcome(),
+          flat_struct::copy_of(source.getResults()),
+          {read_metadata(source.getHeaders()), read_metadata(source.getTrailers())}};
 }
 
 void logged_call::write(stored::LoggedCall::Builder target) const {
@@ -25,6 +25,7 @@ void logged_call::write(stored::LoggedCall::Builder target) const {
   if (!identity.idempotency_key.empty()) target.setIdempotencyKey(wire::data_of(identity.idempotency_key));
   target.setFingerprint(identity.fingerprint);
   target.setAccount(identity.account);
+  target.setFollowsLoss(identity.follows_loss);
   target.setOutcome(outcome);
   target.getResults().set(results.get());
   if (metadata.empty()) return;

@@ -8,13 +8,13 @@
 #include <troupe/stored.capnp.h>
 #include <troupe/time.hpp>
 
+#include "base/rpc/acknowledgment.hpp"
 #include "base/rpc/metadata.hpp"
 #include "virtual_actors/records/flat_struct.hpp"
 
 namespace troupe::virtual_actors {
 
-/// How late an attempt or an actor's first commit may arrive. Whatever rejects it is kept for this long.
-inline constexpr duration max_lateness = 5min;
+using rpc::max_lateness;
 
 /// Identifies a call across its attempts. See also `Deduplication` in idl/troupe/call.capnp.
 struct call_identity {
@@ -26,6 +26,7 @@ struct call_identity {
   std::string idempotency_key;      // prefixed with the original principal; empty without a key
   std::uint64_t fingerprint = 0;    // a hash of the method and the parameters, if there is a key
   std::uint64_t account = 0;        // a hash of the principal to which stored results are charged, or 0
+  bool follows_loss = false;        // if true, the call is kept even when it is settled
 
   /// Returns true if an earlier attempt, or an earlier call with the same key, may still be committing.
   bool may_be_repetition() const { return lost_attempts > 0 || !idempotency_key.empty(); }

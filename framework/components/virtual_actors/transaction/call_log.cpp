@@ -25,6 +25,11 @@ bool is_superseded(const call_identity& logged, const call_identity& attempt) {
          logged.caller == attempt.caller;
 }
 
+/// Returns true if `logged` can be dropped although no other call takes its place.
+bool can_forget(const call_identity& logged, const settled_calls& settled) {
+  return !logged.follows_loss && settled.contains(logged.caller, logged.sequence);
+}
+
 error outdated_error() {
   return {code::aborted, "this attempt arrived after its caller had stopped waiting for it"};
 }
@@ -239,7 +244,10 @@ task<> record_call(actor_storage& stored, logged_call call) {
   auto bytes = call.bytes();
   std::erase_if(head.calls, [&](const auto& logged) {
     if (logged->identity.keep_until < now) return true;
-    if (!is_superseded(logged->identity, identity)) return bytes += logged->bytes(), false;
+    if (!is_superseded(logged->identity, identity)) {
+      if (can_forget(logged->identity, stored.runtime().settled)) return true;
+      return bytes += logged->bytes(), false;
+    }
     // The new call takes over the task of rejecting the late attempts of the dropped one.
     identity.keep_until = std::max(identity.keep_until, logged->identity.keep_until);
     identity.oldest_open = std::max(identity.oldest_open, logged->identity.oldest_open);

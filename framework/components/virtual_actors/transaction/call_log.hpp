@@ -2,8 +2,9 @@
 // gets the results of the attempt that took effect instead of running again.
 //
 // A call is forgotten when its caller reports that it has finished, or else after its deadline. The scheme is
-// that of RIFL (Lee et al., SOSP 2015). The head row holds as many calls as fit into 1 KiB, so an actor with
-// few callers reads and writes no entries. Times are in Unix microseconds.
+// that of RIFL (Lee et al., SOSP 2015). The head row holds as many calls as fit into 1 KiB. Each write drops
+// the `settled_calls` of all callers from it, so an actor with small results rarely reads or writes entries.
+// Times are in Unix microseconds.
 #pragma once
 
 #include <cstddef>

@@ -7,6 +7,7 @@ troupe_add_test(simulated_actors
     hooks_test.cpp
     interceptor_test.cpp
     keys_test.cpp
+    many_callers_test.cpp
     migration_test.cpp
     new_method_test.cpp
     ownership_test.cpp
