@@ -1,5 +1,6 @@
 #include "wire/stream_scheduler.hpp"
 
+#include <algorithm>
 #include <span>
 #include <utility>
 
@@ -10,6 +11,9 @@ namespace {
 /// Each message that is sent in chunks has a number that identifies it. The numbers of stream items start at
 /// this value, so that they do not collide with those that `chunk_writer` gives to other messages.
 constexpr std::uint32_t first_number = 1u << 31;
+
+/// Up to this size, copying a stream's frames costs less than a write of their own.
+constexpr std::size_t max_gathered_bytes = 8u << 10;
 
 }  // namespace
 
@@ -50,10 +54,26 @@ void stream_scheduler::fill(write_batch& batch) {
     rotation_.splice(rotation_.end(), rotation_, rotation_.begin());
   auto& queue = queues_.at(rotation_.front());
   if (queue.waiting.front().size() > max_unchunked_bytes) return add_chunks(rotation_.front(), queue, batch);
+  if (const auto size = queue.waiting.front().size(); size <= max_gathered_bytes && size < bytes_)
+    return gather(batch);
   for (const auto& frames : queue.waiting) {
     if (frames.size() > max_unchunked_bytes || !can_add_chunk(batch)) return;
     batch.add_frames(frames);
   }
+}
+
+// The batch's first chunk counts as sent whatever the socket accepts, so the frames can leave their queues
+// now.
+void stream_scheduler::gather(write_batch& batch) {
+  gathered_.reserve(std::min(bytes_, chunk_bytes));
+  while (!empty()) {
+    auto& queue = queues_.at(rotation_.front());
+    const auto& frames = queue.waiting.front();
+    if (frames.size() > max_gathered_bytes || gathered_.size() + frames.size() > chunk_bytes) break;
+    gathered_.insert(gathered_.end(), frames.begin(), frames.end());
+    mark_sent(frames.size());
+  }
+  batch.add_frames(gathered_);
 }
 
 void stream_scheduler::add_chunks(std::uint64_t stream, stream_queue& queue, write_batch& batch) {
@@ -74,10 +94,15 @@ void stream_scheduler::add_chunks(std::uint64_t stream, stream_queue& queue, wri
 }
 
 void stream_scheduler::consume(const write_batch& batch) {
+  if (gathered_.empty()) return mark_sent(batch.bytes());
+  gathered_ = frame_buffer();
+}
+
+void stream_scheduler::mark_sent(std::size_t bytes) {
   const auto stream = rotation_.front();
   auto& queue = queues_.at(stream);
-  bytes_ -= batch.bytes();
-  queue.sent_bytes += batch.bytes();
+  bytes_ -= bytes;
+  queue.sent_bytes += bytes;
   for (; !queue.waiting.empty() && queue.sent_bytes >= queue.waiting.front().size();
        queue.waiting.pop_front()) {
     queue.sent_bytes -= queue.waiting.front().size();

@@ -2,12 +2,11 @@
 //
 // Each stream's frames stay in order. While several streams have data, each sends at most one chunk per
 // round, so neither a fast stream nor a large item can starve the others. Small frames are sent whole, and
-// large frames are split into chunks (chunks.hpp).
+// those of many streams share one write. Large frames are split into chunks (chunks.hpp).
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <list>
 #include <map>
 #include <optional>
@@ -36,7 +35,7 @@ class stream_scheduler {
   }
 
   /// Adds to `batch` one chunk of the stream that is next in round-robin order, or several chunks if no other
-  /// stream is waiting.
+  /// stream is waiting. The small frames of consecutive streams together count as one chunk.
   /// REQUIRES: the scheduler is not empty, and `consume` is the next function called on it.
   void fill(write_batch& batch);
   /// Marks the chunks in `batch` as sent; call `batch.trim_to_written` first. May free the chunks' memory.
@@ -45,13 +44,17 @@ class stream_scheduler {
  private:
   using frame_buffer = std::vector<std::byte>;
   struct stream_queue {
-    std::deque<frame_buffer> waiting;
+    std::list<frame_buffer> waiting;
     std::size_t sent_bytes = 0;                   // How much of `waiting.front()` has been sent in chunks.
     std::list<std::uint64_t>::iterator position;  // This stream's position in `rotation_`.
   };
 
   /// Adds chunks of the queue's first entry, which must be a large frame, to `batch`.
   void add_chunks(std::uint64_t stream, stream_queue& queue, write_batch& batch);
+  /// Copies small frames of consecutive streams into `gathered_`, and adds that to `batch`.
+  void gather(write_batch& batch);
+  /// Removes `bytes` from the queue of the first stream in the rotation, and ends its turn.
+  void mark_sent(std::size_t bytes);
   bool can_add_chunk(const write_batch& batch) const;
   bool is_blocked(std::uint64_t stream) const;
 
@@ -59,6 +62,7 @@ class stream_scheduler {
   std::map<std::uint64_t, stream_queue> queues_;  // Only streams that have data to send.
   std::list<std::uint64_t> rotation_;             // The keys of `queues_`, in round-robin order.
   std::optional<std::uint64_t> chunking_stream_;  // The only stream whose item is being chunked.
+  frame_buffer gathered_;                         // Empty except between `fill` and `consume`.
   std::uint32_t last_number_ = 0;
   std::size_t bytes_ = 0;
 };

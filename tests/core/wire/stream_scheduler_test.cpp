@@ -89,6 +89,21 @@ TEST_CASE("a small item does not wait for a large item of another stream") {
   CHECK(decode_items(sent) == std::map<std::uint64_t, std::vector<std::uint64_t>>{{2, {1}}});
 }
 
+TEST_CASE("the small items of many streams share a write, even if the socket accepts only part of it") {
+  stream_scheduler scheduler;
+  std::vector<std::byte> sent;
+  for (std::uint64_t stream = 1; stream <= 1000; ++stream)
+    for (std::uint64_t number = 1; number <= 2; ++number)
+      scheduler.add(stream, make_numbered_item(stream, number, 100));
+  const auto full_writes = scheduler.bytes() / wire::chunk_bytes;
+  for (std::size_t i = 0; i <= full_writes; ++i)
+    CHECK(append_next(scheduler, sent, 1, 1000) <= wire::chunk_bytes);
+  CHECK(scheduler.empty());
+  const auto received = decode_items(sent);
+  CHECK(received.size() == 1000);
+  for (const auto& [stream, numbers] : received) REQUIRE(numbers == std::vector<std::uint64_t>{1, 2});
+}
+
 TEST_CASE("several chunks of a stream are batched only if no other stream is waiting") {
   for (const std::size_t bytes : {std::size_t{60'000}, std::size_t{1'000'000}}) {
     CAPTURE(bytes);
