@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <list>
+#include <memory>
 
 #include <troupe/topic.hpp>
 
+#include "runtime/run_queue.hpp"
 #include "virtual_actors/activation/activation.hpp"
 
 namespace troupe::virtual_actors {
@@ -57,9 +59,11 @@ class topic_actor final : public topics::TopicService {
     constexpr std::uint64_t page_bytes = 64 << 10;
     for (std::uint64_t limit = 1;;) {
       co_await messages_.wait_for(subscribed->next);
-      const auto page = co_await messages_.read(subscribed->next, static_cast<std::uint32_t>(limit));
-      if (page.empty() || page.front().value.previous_position != position) throw_gap(position, true);
-      for (const auto& retained : page) {
+      auto page = shared_page_.lock();
+      if (!page || page->front().position != subscribed->next)
+        page = co_await read_page(subscribed->next, limit);
+      if (page->empty() || page->front().value.previous_position != position) throw_gap(position, true);
+      for (const auto& retained : *page) {
         const auto& message = retained.value.message;
         subscribed->published = message.published_micros;
         co_await messages.send(message);
@@ -89,6 +93,18 @@ class topic_actor final : public topics::TopicService {
   }
 
  private:
+  using message_page = std::vector<state_log<topics::RetainedMessage>::item>;
+
+  /// A new message wakes all subscribers that are up to date. The first one reads it for the others.
+  task<std::shared_ptr<const message_page>> read_page(std::uint64_t first, std::uint64_t limit) const {
+    auto items = co_await messages_.read(first, static_cast<std::uint32_t>(limit));
+    const auto page = std::make_shared<const message_page>(std::move(items));
+    if (page->empty() || subscribers_.size() == 1) co_return page;
+    shared_page_ = page;
+    runtime::run_queue::current()->post([page] {});  // keeps it until the subscribers that are awake have run
+    co_return page;
+  }
+
   void create_if_absent() {
     if (state_.exists()) return;
     state_.edit()->created_micros = runtime_.store_time();
@@ -164,6 +180,7 @@ class topic_actor final : public topics::TopicService {
   const task_function creation_ = [this](context&) -> task<> { co_return create_if_absent(); };
   topic_options options_;
   mutable std::list<subscriber_position> subscribers_;
+  mutable std::weak_ptr<const message_page> shared_page_;  // never empty
 };
 
 }  // namespace
