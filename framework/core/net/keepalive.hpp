@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 
 #include <troupe/options/network.hpp>
 #include <troupe/time.hpp>
@@ -20,11 +21,22 @@ struct keepalive_timing {
   /// The connection is closed if nothing is received for this long after a ping. Must be at least `timeout`.
   duration close_timeout = 15s;
 
-  /// The interval is at most 10 s, because the peer closes a connection that stays idle.
+  /// The peer closes a connection that stays idle for much longer.
+  static constexpr duration max_interval = 10s;
+
   static keepalive_timing of(const keepalive_options& options) {
-    return {.interval = std::min<duration>(options.timeout * 5 / 8, 10s),
+    return {.interval = std::min<duration>(options.timeout * 5 / 8, max_interval),
             .timeout = options.timeout,
             .close_timeout = std::max<duration>(2 * options.timeout, 15s)};
+  }
+
+  /// Returns the factor by which `interval` grows for a connection without calls, if a router has this many.
+  /// Each connection gets fewer calls in proportion, so no more of them reach a frozen peer. Together, the
+  /// connections are pinged as often as `connections_at_full_rate` would be.
+  double idle_stretch(std::size_t connections) const {
+    constexpr double connections_at_full_rate = 12;
+    const double limit = std::chrono::duration<double>(max_interval) / interval;
+    return std::max(1., std::min(static_cast<double>(connections) / connections_at_full_rate, limit));
   }
 };
 
@@ -51,10 +63,10 @@ class keep_alive {
 
   /// Returns the connection's status at `now`. The caller must send a ping on `send_ping`, and should close
   /// the connection on `dead`. When a ping times out, the first check returns `became_unresponsive`, and
-  /// later checks return `unresponsive`. `jitter`, in (0, 1], scales the interval before a ping.
-  status check(time_point now, double jitter = 1) {
+  /// later checks return `unresponsive`. `scale` multiplies the interval before a ping.
+  status check(time_point now, double scale = 1) {
     if (ping_sent_ == never) {
-      if (now - last_received_ < options_.interval * jitter) return status::ok;
+      if (now - last_received_ < options_.interval * scale) return status::ok;
       ping_sent_ = now;
       return status::send_ping;
     }

@@ -47,7 +47,7 @@ void open_streams::open(const call_ptr& call, attempt_id attempt, node_id node, 
   has_idle_timeouts_ |= entry.policy.has_idle_timeout();
   const auto writer = call->response_stream->writer;
   const auto started = writer ? begin_sending(entry, *writer, attempt, credit) : result<void>();
-  streams_.insert_or_assign(attempt.value, std::move(entry));
+  if (streams_.insert_or_assign(attempt.value, std::move(entry)).second) ++counts_by_node_[node];
   if (!started) cancel(attempt, started.error());
 }
 
@@ -113,8 +113,14 @@ bool open_streams::admit_partial(attempt_id attempt, std::size_t bytes, const ru
   return static_cast<bool>(admitted);
 }
 
+open_streams::stream open_streams::remove(attempt_id attempt) {
+  auto entry = std::move(streams_.extract(attempt.value).mapped());
+  if (--counts_by_node_[entry.node] == 0) counts_by_node_.erase(entry.node);
+  return entry;
+}
+
 void open_streams::cancel(attempt_id attempt, const error& reason) {
-  const auto entry = std::move(streams_.extract(attempt.value).mapped());
+  const auto entry = remove(attempt);
   report_loss(attempt, reason.code, reason.message);
   fail_stream(entry, {.code = reason.code, .message = reason.message});
   hooks_.cancel_attempt(attempt, entry.node);
@@ -179,7 +185,7 @@ void open_streams::handle_command(stream_command command) {
       hooks_.on_end(command.attempt, {.code = code::cancelled, .stream_items = items});
     else
       report_loss(command.attempt, code::cancelled, "", 0);
-    streams_.erase(found);
+    remove(command.attempt);
     hooks_.cancel_attempt(command.attempt, node);
   }
 }
@@ -201,7 +207,7 @@ std::vector<attempt_id> open_streams::attempts_on(node_id node) const {
 bool open_streams::on_final_response(node_id node, const wire::reply& response, wire::message_ptr& message,
                                      time_point now) {
   if (streams_.empty() || !is_open(response.attempt, node)) return false;
-  auto entry = std::move(streams_.extract(response.attempt.value).mapped());
+  auto entry = remove(response.attempt);
   if (!response.failed) {
     hooks_.on_end(response.attempt, {.load = &response.load, .stream_items = entry.attempt_items});
     entry.call->receive_final_metadata(response.metadata);
@@ -246,8 +252,7 @@ void open_streams::on_connection_lost(node_id node, const std::string& reason, t
 void open_streams::on_attempt_lost(attempt_id attempt, node_id node, const std::string& reason,
                                    time_point now) {
   if (!is_open(attempt, node)) return;
-  resume_or_fail(attempt, std::move(streams_.extract(attempt.value).mapped()), code::unavailable,
-                 "the connection was lost: " + reason, now);
+  resume_or_fail(attempt, remove(attempt), code::unavailable, "the connection was lost: " + reason, now);
 }
 
 void open_streams::migrate(attempt_id attempt, duration window, time_point now) {
@@ -280,7 +285,7 @@ void open_streams::run_planned_moves(time_point now) {
     const auto found = streams_.find(attempt.value);
     if (found == streams_.end() || !found->second.can_resume()) continue;
     if (target && !hooks_.can_move_stream(found->second.node, *target, found->second.call->spec)) continue;
-    auto entry = std::move(streams_.extract(found).mapped());
+    auto entry = remove({found->first});
     hooks_.cancel_attempt(attempt, entry.node);
     resume(attempt, std::move(entry),
            target ? "the stream was moved to a newly added replica" : "the connection was replaced",
@@ -296,7 +301,7 @@ void open_streams::expire_idle_streams(time_point now) {
     if (entry.policy.check_idle(entry.window.has_credit(), now)) idle_attempts.push_back({attempt});
   }
   for (const auto attempt : idle_attempts) {
-    auto entry = std::move(streams_.extract(attempt.value).mapped());
+    auto entry = remove(attempt);
     const auto reason =
         "the stream received no item for " + format_duration(entry.call->spec.traits.stream_idle_timeout);
     report_loss(attempt, entry.can_resume() ? code::cancelled : code::deadline_exceeded, reason,
@@ -310,7 +315,7 @@ void open_streams::move_to_other_replica(attempt_id attempt) {
   const auto found = streams_.find(attempt.value);
   if (found == streams_.end() || !found->second.can_resume() || found->second.call->spec.pinned_node) return;
   if (!hooks_.has_other_replica(found->second.node, found->second.call->spec.service_name)) return;
-  auto entry = std::move(streams_.extract(found).mapped());
+  auto entry = remove({found->first});
   hooks_.cancel_attempt(attempt, entry.node);
   resume(attempt, std::move(entry), "the node is draining or unresponsive", duration{0});
 }
@@ -320,6 +325,7 @@ void open_streams::move_away_from(node_id node) {
 }
 
 void open_streams::fail_all(const std::string& reason) {
+  counts_by_node_.clear();
   for (const auto& [attempt, entry] : std::exchange(streams_, {}))
     fail_stream(entry, {.code = code::unavailable, .message = reason});
   for (const auto& [reader, resuming] : std::exchange(resuming_, {}))

@@ -122,7 +122,7 @@ class open_streams {
   void flush();
 
   std::vector<attempt_id> attempts_on(node_id node) const;
-  bool has_streams_on(node_id node) const { return !attempts_on(node).empty(); }
+  bool has_streams_on(node_id node) const { return counts_by_node_.contains(node); }
   bool is_open(attempt_id attempt, node_id node) const;
 
  private:
@@ -165,6 +165,8 @@ class open_streams {
   void resume(attempt_id attempt, stream entry, const std::string& reason, duration delay,
               node_id target = {});
   void resume_or_fail(attempt_id attempt, stream entry, code code, const std::string& reason, time_point now);
+  /// Takes an open stream out of `streams_`.
+  stream remove(attempt_id attempt);
   /// Fails an open stream with `reason` and cancels it at its replica.
   void cancel(attempt_id attempt, const error& reason);
   /// Reports that an attempt has ended with an error that is not its handler's.
@@ -178,7 +180,8 @@ class open_streams {
 
   router_hooks hooks_;
   streaming::rebalancer rebalancer_;
-  std::unordered_map<std::uint64_t, stream> streams_;  // keyed by attempt id
+  std::unordered_map<std::uint64_t, stream> streams_;        // keyed by attempt id
+  std::unordered_map<node_id, std::size_t> counts_by_node_;  // of `streams_`; never 0
   std::unordered_map<const incoming_stream*, resuming_stream> resuming_;
   time_point last_check_{};
   bool has_idle_timeouts_ = false;     // true if any open stream may have an idle timeout

@@ -22,6 +22,15 @@ TEST_CASE("a connection that receives data regularly is never pinged") {
   }
 }
 
+TEST_CASE("idle connections are pinged less often only if there are many, and at least every 10 s") {
+  const net::keepalive_timing timing;
+  CHECK(timing.idle_stretch(3) == 1);
+  CHECK(timing.idle_stretch(12) == 1);
+  CHECK(timing.idle_stretch(240) == 20);
+  CHECK(timing.interval * timing.idle_stretch(10'000) == 10s);
+  CHECK(net::keepalive_timing::of({.timeout = 60s}).idle_stretch(10'000) == 1);
+}
+
 TEST_CASE("a response to a ping restarts the keep-alive interval") {
   keep_alive monitor({}, at(0ms));
   CHECK(monitor.check(at(249ms)) == keep_alive_status::ok);

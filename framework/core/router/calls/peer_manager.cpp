@@ -169,6 +169,12 @@ const node_state::replica* peer_manager::find_replica(node_id id, service_ref se
   return node != nullptr ? node->find(service) : nullptr;
 }
 
+bool peer_manager::may_have_attempts(node_id id) const {
+  const node_state* node = nodes_.find(id);
+  // The attempts on a replica that has left are no longer counted.
+  return node == nullptr || node->status != node_status::serving || services_.has_attempts_on(*node);
+}
+
 bool peer_manager::is_served_by_other(node_id excluded, std::string_view service) const {
   const auto entry = nodes_.find(excluded);
   return replica_count(service) > (entry != nullptr && is_served_by(entry->self, service) ? 1 : 0);

@@ -62,6 +62,8 @@ class peer_manager {
   node_state* find(node_id id) { return nodes_.find(id); }
   /// Returns null if the node is unknown or does not host the service.
   const node_state::replica* find_replica(node_id id, service_ref service) const;
+  /// Returns false only if no attempt is in flight on the node. Open streams do not count.
+  bool may_have_attempts(node_id id) const;
   /// Returns true if a node other than `excluded` serves the service and is not draining.
   bool is_served_by_other(node_id excluded, std::string_view service) const;
   /// Returns true if the process that `node` identifies (by node ID and start timestamp) serves the service

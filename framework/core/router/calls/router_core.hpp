@@ -66,6 +66,7 @@ class router_core {
 
   service_table& services() { return services_; }
   peer_manager& peers() { return peers_; }
+  const peer_manager& peers() const { return peers_; }
   service_ref intern(std::string_view service) { return services_.intern(service); }
 
   /// Applies a cluster membership update about one node. An update about an earlier run of the node (a lower

@@ -64,6 +64,12 @@ service_ref service_table::intern(std::string_view name) {
   return ref;
 }
 
+bool service_table::has_attempts_on(const node_state& node) const {
+  return std::ranges::any_of(node.replicas, [this](const node_state::replica& replica) {
+    return states_[replica.service]->replicas.local_in_flight(replica.index) > 0;
+  });
+}
+
 std::optional<service_ref> service_table::find_idle() {
   constexpr int max_scan_steps = 32;
   for (int i = 0; i < max_scan_steps; ++i) {

@@ -59,6 +59,8 @@ class service_table {
   /// Copies the node's state to the health flags of all replicas that it hosts. Call this after any change to
   /// `node` that affects whether it should receive calls.
   void update_health(const node_state& node);
+  /// Returns true if an attempt is in flight on a replica of the node. Open streams do not count.
+  bool has_attempts_on(const node_state& node) const;
 
   /// Replaces all traffic policies, which also apply to services that are added later.
   void set_traffic_policies(std::shared_ptr<const rpc::traffic_policies> policies);

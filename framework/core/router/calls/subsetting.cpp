@@ -114,10 +114,7 @@ void subsetting::disconnect_unneeded(time_point now, actions& out) {
     const bool can_disconnect =
         id != self_ && node.link == link_state::up && node.status != node_status::gone;
     if (!can_disconnect || dialer_.is_needed(node, now)) continue;
-    const bool is_busy = std::ranges::any_of(node.replicas, [&](const node_state::replica& replica) {
-      return services_[replica.service].replicas.local_in_flight(replica.index) > 0;
-    });
-    if (is_busy) {
+    if (services_.has_attempts_on(node)) {
       alarms_.set_no_later_than(alarm::disconnect, now + busy_recheck_interval);
       continue;
     }
