@@ -17,7 +17,7 @@ bool dialer::is_needed(const node_state& node, time_point now) const {
   if (node.status == node_status::gone) return false;
   if (now < node.needed_until) return true;
   return std::ranges::any_of(node.replicas, [&](const node_state::replica& replica) {
-    return replica.is_in_subset && services_[replica.service].was_called;
+    return replica.is_in_subset && services_[replica.service].is_in_use;
   });
 }
 

@@ -100,7 +100,7 @@ void peer_manager::add_replica(node_state& node, service_ref ref, balancing::rep
   // that limit, leave it out until the subset of replicas to connect to is recomputed.
   added.is_in_subset = fits_aperture;
   node.replicas.push_back(added);
-  if (!service.was_called) return;
+  if (!service.is_in_use) return;
   if (fits_aperture) {
     dialer_.ensure_connected(node, out);
   } else if (!service.uses_subset) {

@@ -124,8 +124,9 @@ call_id router_core::begin(const call_spec& spec, time_point now, actions& out) 
   ++service.parked_calls;  // every call counts as parked (waiting for a replica) until its first attempt
   if (spec.pinned_node) {
     if (node_state* node = peers_.find(spec.pinned_node)) peers_.subsets().connect_on_demand(*node, now, out);
-  } else if (!service.was_called) {
-    peers_.subsets().activate(spec.service, out);
+  } else {
+    service.last_used = now;
+    if (!service.is_in_use) peers_.subsets().activate(spec.service, out);
   }
   if (!call->is_pinned() && service.may_throttle(*call) &&
       service.throttle_for(*call).should_reject(spec.traits.criticality_or_normal(), spec.shedding_priority,

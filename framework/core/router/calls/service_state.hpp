@@ -176,9 +176,10 @@ struct service_state {
   std::unique_ptr<retry::budget_handle> budget;
   hedge_gate hedges;
   std::vector<throttle_slot> throttles;
-  /// Whether this node has called the service yet. The router connects to the replicas only on the first
-  /// call.
-  bool was_called = false;
+  /// Whether the router keeps connections to the replicas. It opens them on the first call, and closes them
+  /// long after the last one.
+  bool is_in_use = false;
+  time_point last_used{};
   std::uint32_t replica_count = 0;
   time_point first_attempt = never;  // when this router first sent a call to the service
   /// A node that hosted the service and has left the cluster. The last few are kept for error messages,

@@ -171,7 +171,7 @@ balancing::explanation service_table::explain(service_ref service, method_id met
                                               std::optional<std::uint64_t> key, time_point now,
                                               std::string_view declared) const {
   service_state& actual = *states_[service];
-  const auto preview = !actual.was_called ? preview_state(actual, declared, now) : nullptr;
+  const auto preview = !actual.is_in_use ? preview_state(actual, declared, now) : nullptr;
   service_state& state = preview ? *preview : actual;
   balancing::policy& policy = *state.policy;
   const std::uint32_t group = balancing::replica_set::group_of(actual.methods.find(method));

@@ -12,13 +12,15 @@ namespace {
 // The delay before recomputing which replicas to connect to, so that many joins cause only one update.
 constexpr duration update_delay = 100ms;
 constexpr duration on_demand_lifetime = 1min;
+constexpr duration unused_lifetime = 30min;     // as for an idle channel in gRPC
 constexpr duration busy_recheck_interval = 1s;  // how soon to retry closing a connection that is still in use
 constexpr int fallback_dial_count = 8;          // replicas dialed at a time if the subset is unreachable
 
 }  // namespace
 
 void subsetting::activate(service_ref service, actions& out) {
-  services_[service].was_called = true;
+  services_[service].is_in_use = true;
+  alarms_.set_no_later_than(alarm::deactivate, services_[service].last_used + unused_lifetime);
   update_subset(service, out);
 }
 
@@ -103,8 +105,20 @@ void subsetting::tick(time_point now, actions& out) {
   const bool update_due = alarms_.take_if_due(alarm::update, now);
   if (update_due)
     for (service_ref service = 0; service < services_.size(); ++service)
-      if (services_[service].was_called) update_subset(service, out);
-  if (update_due || alarms_.is_due(alarm::disconnect, now)) disconnect_unneeded(now, out);
+      if (services_[service].is_in_use) update_subset(service, out);
+  const bool deactivation_due = alarms_.take_if_due(alarm::deactivate, now);
+  if (deactivation_due) deactivate_unused(now);
+  if (update_due || deactivation_due || alarms_.is_due(alarm::disconnect, now)) disconnect_unneeded(now, out);
+}
+
+void subsetting::deactivate_unused(time_point now) {
+  for (service_ref ref = 0; ref < services_.size(); ++ref) {
+    service_state& service = services_[ref];
+    if (!service.is_in_use) continue;
+    if (service.calls_in_flight > 0 || service.open_streams > 0) service.last_used = now;
+    service.is_in_use = now < service.last_used + unused_lifetime;
+    if (service.is_in_use) alarms_.set_no_later_than(alarm::deactivate, service.last_used + unused_lifetime);
+  }
 }
 
 void subsetting::disconnect_unneeded(time_point now, actions& out) {

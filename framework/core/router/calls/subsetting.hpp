@@ -31,7 +31,7 @@ class subsetting {
       : self_(self), nodes_(nodes), services_(services), dialer_(node_dialer), random_(random) {}
 
   /// Handles the first call to the service by connecting to the subset of its replicas that this node will
-  /// use.
+  /// use. `tick` disconnects again once the service has not been used for 30 minutes.
   void activate(service_ref service, actions& out);
   /// Recomputes which of the service's replicas this node uses, after the replicas, their readiness, the
   /// subset size or the calling nodes have changed. Connects to the replicas that entered the subset. `tick`
@@ -54,8 +54,9 @@ class subsetting {
   time_point next_deadline() const { return alarms_.next(); }
 
  private:
-  enum class alarm { update, disconnect, count };
+  enum class alarm { update, deactivate, disconnect, count };
 
+  void deactivate_unused(time_point now);
   void disconnect_unneeded(time_point now, actions& out);
   balancing::router_position rank_among_callers(service_ref service) const;
 

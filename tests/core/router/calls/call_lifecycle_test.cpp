@@ -220,7 +220,7 @@ TEST_CASE("a cancelled call cancels its attempts and fails as CANCELLED") {
   CHECK(fixture.last<finish>().failure.code == code::cancelled);
   fixture.core.cancel(call, fixture.now, fixture.out);
   CHECK(fixture.finished_count() == 1);
-  CHECK(fixture.core.next_deadline() == never);
+  CHECK(fixture.core.next_deadline() > fixture.now + 1min);
 }
 
 // --- Pinned calls (addressed to one specific node) ----------------------------------------------------
@@ -367,7 +367,7 @@ TEST_CASE("the call manager completes a call using only a service table and a pe
   parts.calls.on_response(sent[0].attempt, {}, parts.now, parts.out);
   CHECK(actions_of_type<finish>(parts.out).size() == 1);
   CHECK(parts.calls.calls_in_flight() == 0);
-  CHECK(parts.calls.next_deadline() == never);
+  CHECK(parts.calls.next_deadline() > parts.now + 1min);
   CHECK(parts.calls.history(call).size() == 1);
   CHECK(parts.calls.stats().calls == 1);
   CHECK(parts.calls.stats().attempts == 1);

@@ -141,7 +141,7 @@ TEST_CASE(
   CHECK_FALSE(fixture.node_dialer.is_needed(node, fixture.now));
   node.replicas.push_back({fixture.echo, 0});
   CHECK_FALSE(fixture.node_dialer.is_needed(node, fixture.now));
-  fixture.echo_state().was_called = true;
+  fixture.echo_state().is_in_use = true;
   CHECK(fixture.node_dialer.is_needed(node, fixture.now));
   node.replicas[0].is_in_subset = false;
   CHECK_FALSE(fixture.node_dialer.is_needed(node, fixture.now));

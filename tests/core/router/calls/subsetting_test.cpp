@@ -51,6 +51,26 @@ router_fixture& respond_to_last(router_fixture& fixture) {
 
 }  // namespace
 
+TEST_CASE("a router disconnects from a service that it has long not called, and reconnects for a new call") {
+  router_fixture fixture;
+  for (int i = 1; i <= 3; ++i) fixture.add_node(i);
+  const auto call_once = [&] {
+    fixture.start_call();
+    connect_all(fixture);
+    respond_to_last(fixture);
+  };
+  call_once();
+  fixture.advance(20min);
+  call_once();
+  fixture.advance(29min);
+  CHECK(dialed_nodes(fixture).size() == 3);
+  fixture.advance(2min);
+  CHECK(dialed_nodes(fixture).empty());
+  call_once();
+  CHECK(dialed_nodes(fixture).size() == 3);
+  CHECK(fixture.all<finish>().size() == 3);
+}
+
 TEST_CASE("a router dials and calls only as many replicas as its aperture allows") {
   router_fixture fixture(with_aperture(10));
   add_callers(fixture);
@@ -302,8 +322,9 @@ TEST_CASE("no subset update is scheduled while no service has more replicas than
   components_fixture parts(with_aperture(5));
   parts.connect_nodes(5);
   parts.peers.subsets().activate(parts.echo, parts.out);
+  const auto deadline = parts.peers.subsets().next_deadline();
   parts.peers.subsets().schedule_update(parts.now);
-  CHECK(parts.peers.subsets().next_deadline() == never);
+  CHECK(parts.peers.subsets().next_deadline() == deadline);
   CHECK_FALSE(parts.peers.subsets().connect_outside_subset(parts.echo, {}, parts.now, parts.out));
 }
 
@@ -324,7 +345,7 @@ TEST_CASE("subsets are updated 100 ms after a change or on the next tick if the 
   subsets.update_on_next_tick();
   subsets.tick(parts.now + 99ms, parts.out);
   CHECK(actions_of_type<dial>(parts.out).size() == 4);
-  CHECK(subsets.next_deadline() == never);
+  CHECK(subsets.next_deadline() > parts.now + 1min);
 }
 
 TEST_CASE("an on-demand connection is kept for one minute") {
