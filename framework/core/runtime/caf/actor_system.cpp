@@ -25,8 +25,7 @@ namespace troupe::runtime {
 namespace {
 
 // True once this thread's thread-local objects have been destroyed, which at exit happens before static
-// objects are destroyed. CAF keeps its logger in a thread-local, so `~actor_system` must then shut CAF down
-// on another thread to avoid releasing the logger twice.
+// objects are destroyed. CAF keeps its logger in a thread-local, so it must then be used on another thread.
 thread_local bool thread_locals_destroyed = false;
 struct thread_exit_sentinel {
   ~thread_exit_sentinel() { thread_locals_destroyed = true; }
@@ -108,10 +107,7 @@ actor_system::actor_system(std::size_t pool_threads, const configurator& configu
 }
 
 actor_system::~actor_system() {
-  if (thread_locals_destroyed)
-    os::start_thread("cleanup thread", [this] { system_.reset(); }).join();
-  else
-    system_.reset();
+  run_detached([this] { system_.reset(); });
 }
 
 void actor_system::post(std::function<void()> job) {
@@ -146,6 +142,12 @@ bool actor_system::has_user_actors() const { return !user_actors_->list().empty(
 std::size_t actor_system::running_actors() const { return system_->registry().running(); }
 
 bool actor_system::is_on_pool_thread() { return caf_adapter::is_pool_thread; }
+
+void actor_system::run_detached(const std::function<void()>& work) {
+  if (thread_locals_destroyed) return os::start_thread("cleanup thread", work).join();
+  work();
+  detach_current_thread();
+}
 
 void actor_system::detach_current_thread() {
   if (!thread_locals_destroyed) CAF_SET_LOGGER_SYS(nullptr);

@@ -116,6 +116,9 @@ class actor_system final : public os::executor {
   /// thread that has spawned actors directly through CAF and keeps running must call this, or else destroying
   /// the system on another thread blocks forever.
   static void detach_current_thread();
+  /// Runs `work`, which may spawn actors, and then `detach_current_thread`. Also works in the destructor of a
+  /// static object.
+  static void run_detached(const std::function<void()>& work);
 
  private:
   std::unique_ptr<user_actors> user_actors_;

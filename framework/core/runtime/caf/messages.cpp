@@ -44,9 +44,10 @@ void send_requests(const std::vector<actor_address>& receivers, std::vector<caf:
   for (const auto& receiver : receivers)
     if (!handles.emplace_back(handle_of(receiver))) return;
   const auto* const first = caf::actor_cast<executor_bound_actor*>(handles.front());
-  first->home_system().spawn<requesting_actor, caf::hidden>(first, handles, std::move(requests),
-                                                            std::move(on_responses));
-  actor_system::detach_current_thread();
+  actor_system::run_detached([&] {
+    first->home_system().spawn<requesting_actor, caf::hidden>(first, handles, std::move(requests),
+                                                              std::move(on_responses));
+  });
 }
 
 void set_down_handler(caf::event_based_actor& self,
