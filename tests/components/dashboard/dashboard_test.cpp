@@ -71,11 +71,11 @@ TEST_CASE_FIXTURE(dashboard_fixture, "the dashboard is self-contained and forbid
 }
 
 TEST_CASE_FIXTURE(dashboard_fixture, "the admin API returns JSON for one node or for all nodes") {
-  CHECK(has_substring(get("/api/members").body, R"("name": "shown")"));
-  CHECK(has_substring(get("/api/node?node=shown").body, R"("name": "shown")"));
+  CHECK(has_substring(get("/api/members").body, R"("name":"shown")"));
+  CHECK(has_substring(get("/api/node?node=shown").body, R"("name":"shown")"));
   const auto all_nodes = get("/api/services?node=*");
   CHECK(all_nodes.status == 200);
-  CHECK(all_nodes.body.starts_with(R"({"shown": {"services": [)"));
+  CHECK(all_nodes.body.starts_with(R"({"shown":{"services":[)"));
   CHECK(
       has_substring(get("/api/explain?message=%7B%22service%22:%22lab.Bench%22%7D").body, R"("candidates")"));
 }

@@ -125,7 +125,7 @@ TEST_CASE("an Authorization header is ignored and the caller is anonymous if no 
   server.mark_ready();
   for (const auto* header : {"Authorization: Basic YTpi", "Authorization: Bearer from-a-proxy"})
     CHECK(contains_text(raw_http::post(*server.gateway_address(), "/lab.Bench/about", "{}", {header}).body,
-                        R"("caller": "anonymous")"));
+                        R"("caller":"anonymous")"));
   CHECK(raw_http::post(*server.gateway_address(), "/api/drain", "").status == 401);
 }
 
@@ -229,7 +229,7 @@ TEST_CASE("a gateway on a non-loopback address requires TLS and authentication" 
   fixture.options.gateway.tokens = fixture.scratch.write("tokens", token_lines).string();
   fixture.start();
   CHECK(fixture.post("/lab.Bench/echo", "-H '" + web_authorization + "'") ==
-        R"({"text": "hi", "node": "open"}200)");
+        R"({"text":"hi","node":"open"}200)");
   CHECK(fixture.post("/lab.Bench/echo", "").ends_with("401"));
   CHECK(fixture.curl("/api/members", "").ends_with("401"));
   CHECK(fixture.curl("/metrics", "").ends_with("401"));

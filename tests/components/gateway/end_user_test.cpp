@@ -187,7 +187,7 @@ TEST_CASE_FIXTURE(gateway_node, "JWTs from a key file coexist with the tokens fi
   options.gateway.jwt.jwks = scratch.write("keys", issuer.jwks()).string();
   start();
   const auto ann = "Authorization: Bearer " + issuer.sign(claims);
-  CHECK(contains(inspect("", {ann}).body, R"("caller": "user:ann")"));
+  CHECK(contains(inspect("", {ann}).body, R"("caller":"user:ann")"));
   CHECK(contains(inspect("", {"Authorization: Bearer 0123456789.abcdef.bob"}).body, "operator:bob"));
   CHECK(inspect("", {}).status == 401);
   for (const auto* const path : {"/api/members", "/metrics", "/troupe.Admin/members"})
@@ -205,8 +205,8 @@ TEST_CASE_FIXTURE(gateway_node, "an authenticator calls a service, and its metad
   start();
   const auto response =
       inspect("tenant", {"cookie: a=b; session=s1", "Troupe-Meta-Tenant: x", "Troupe-Meta-Tenant: y"});
-  CHECK_MESSAGE(contains(response.body, R"("subject": "ann")"), response.body);
-  CHECK(contains(response.body, R"("metadata": "acme")"));
+  CHECK_MESSAGE(contains(response.body, R"("subject":"ann")"), response.body);
+  CHECK(contains(response.body, R"("metadata":"acme")"));
   CHECK(contains(inspect("", {"Cookie: session=s2"}).body, "the session has ended"));
   CHECK(inspect("", {}).status == 401);
   CHECK(inspect("", {"Cookie: session=s1", "Origin: https://evil.example"}).status == 403);
@@ -337,11 +337,11 @@ TEST_CASE_FIXTURE(gateway_node, "a reload ends only the streams whose credential
 TEST_CASE_FIXTURE(gateway_node, "clients can set only baggage and the listed metadata") {
   options.gateway.allowed_metadata = {"app-*"};
   start();
-  CHECK(contains(inspect("app-theme", {"Troupe-Meta-App-Theme: dark"}).body, R"("metadata": "dark")"));
+  CHECK(contains(inspect("app-theme", {"Troupe-Meta-App-Theme: dark"}).body, R"("metadata":"dark")"));
   const auto rejected = inspect("", {"Troupe-Meta-Tenant: a"});
   CHECK(rejected.status == 400);
   CHECK(contains(rejected.body, "gateway.allowed_metadata"));
-  CHECK(contains(inspect("baggage", {"baggage: a=1"}).body, R"("metadata": "a=1")"));
+  CHECK(contains(inspect("baggage", {"baggage: a=1"}).body, R"("metadata":"a=1")"));
   CHECK(inspect("", {"baggage: " + std::string(8193, 'x')}).status == 400);
 }
 

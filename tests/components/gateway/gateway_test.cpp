@@ -47,8 +47,8 @@ TEST_CASE_FIXTURE(gateway_fixture, "a POST with JSON parameters calls a method a
   const auto response = post("echo", R"({"text": "h\u00e9llo \u20ac"})");
   CHECK(response.status == 200);
   CHECK(response.head.find("content-type: application/json") != std::string::npos);
-  CHECK(response.body == R"({"text": "héllo €", "node": "counter"})");
-  CHECK(post("echo", "").body == R"({"text": "", "node": "counter"})");
+  CHECK(response.body == R"({"text":"héllo €","node":"counter"})");
+  CHECK(post("echo", "").body == R"({"text":"","node":"counter"})");
 }
 
 TEST_CASE_FIXTURE(gateway_fixture,
@@ -61,13 +61,13 @@ TEST_CASE_FIXTURE(gateway_fixture,
   char output[256] = {};
   (void)std::fread(output, 1, sizeof output - 1, curl);
   REQUIRE(::pclose(curl) == 0);
-  CHECK(std::string(output) == R"({"text": "hi", "node": "counter"})");
+  CHECK(std::string(output) == R"({"text":"hi","node":"counter"})");
 }
 
 TEST_CASE_FIXTURE(gateway_fixture, "GET can call only read-only methods") {
   const auto& address = *server.gateway_address();
   CHECK(raw_http::get(address, "/lab.Bench/echo?message=%7B%22text%22:%22x%22%7D").body ==
-        R"({"text": "x", "node": "counter"})");
+        R"({"text":"x","node":"counter"})");
   CHECK(raw_http::get(address, "/lab.Bench/charge").status == 405);
   CHECK(handler_state->executed == 1);
 }
@@ -80,7 +80,7 @@ TEST_CASE_FIXTURE(
   CHECK(post("echo?message=%7B%7D", "").status == 400);
   CHECK(handler_state->executed == 0);
   CHECK(raw_http::get(address, "/lab.Bench/echo?encoding=json&base64=1&message=eyJ0ZXh0IjoiPz8_In0")
-            .body.starts_with(R"({"text": "???")"));
+            .body.starts_with(R"({"text":"???")"));
   for (const std::string path : {"/", "/live", "/metrics", "/openapi.json", "/live/lab.Bench"})
     CHECK_MESSAGE(raw_http::get(address, path + "?v=1").status == 200, path);
 }
@@ -136,11 +136,11 @@ TEST_CASE_FIXTURE(gateway_fixture,
                              {"Troupe-Meta-Tenant: a", "Connect-Timeout-Ms: 5000",
                               "traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"});
   REQUIRE(response.status == 200);
-  CHECK(response.body.find(R"("metadata": "a")") != std::string::npos);
+  CHECK(response.body.find(R"("metadata":"a")") != std::string::npos);
   CHECK(response.body.find("00-4bf92f3577b34da6a3ce929d0e0e4736-") != std::string::npos);
-  const auto remaining_offset = response.body.find(R"("remainingMicros": ")");
+  const auto remaining_offset = response.body.find(R"("remainingMicros":")");
   REQUIRE(remaining_offset != std::string::npos);
-  CHECK(std::stoll(response.body.substr(remaining_offset + 20)) <= 5'000'000);
+  CHECK(std::stoll(response.body.substr(remaining_offset + 19)) <= 5'000'000);
 }
 
 TEST_CASE("the time that a request waits for a busy event loop counts toward its timeout") {
@@ -196,7 +196,7 @@ TEST_CASE("tracestate propagates to the calls that a handler makes") {
   const auto response = raw_http::get(
       *fixture.server.gateway_address(), "/lab.Relay/urgent",
       {"traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "tracestate: a=1"});
-  CHECK_MESSAGE(response.body.find(R"("metadata": "a=1")") != std::string::npos, response.body);
+  CHECK_MESSAGE(response.body.find(R"("metadata":"a=1")") != std::string::npos, response.body);
 }
 
 TEST_CASE_FIXTURE(gateway_fixture, "error responses have an actionable message and a Connect protocol code") {

@@ -50,10 +50,10 @@ TEST_CASE_FIXTURE(proxied_gateway,
       "GET /lab.Bench/about?message=%7B%22key%22:%22client-ip%22%7D HTTP/1.0\r\nX-Forwarded-For: "
       "203.0.113.9\r\n"
       "Troupe-Meta-Client-Ip: 6.6.6.6\r\n\r\n";
-  CHECK(contains(raw_http::send_raw(address(), request).body, R"("metadata": "203.0.113.9")"));
+  CHECK(contains(raw_http::send_raw(address(), request).body, R"("metadata":"203.0.113.9")"));
   raw_http::connection untrusted(address(), "127.0.0.2");
   untrusted.send(request);
-  CHECK(contains(untrusted.read_all(), R"("metadata": "127.0.0.2")"));
+  CHECK(contains(untrusted.read_all(), R"("metadata":"127.0.0.2")"));
 }
 
 TEST_CASE_FIXTURE(proxied_gateway, "every route is also served under the path prefix") {

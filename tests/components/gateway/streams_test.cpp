@@ -157,9 +157,9 @@ TEST_CASE_FIXTURE(streaming_fixture,
   payload.resize(10'000'000, 'x');  // larger than gateway.max_body_bytes
   const auto response = upload(photo_path, octet_stream, payload);
   CHECK(response.status == 200);
-  CHECK_MESSAGE(response.body.find(R"("name": "photo")") != std::string::npos, response.body);
-  CHECK(response.body.find(R"("bytes": "10000000")") != std::string::npos);
-  CHECK(upload(photo_path, octet_stream, "").body.find(R"("bytes": "0")") != std::string::npos);
+  CHECK_MESSAGE(response.body.find(R"("name":"photo")") != std::string::npos, response.body);
+  CHECK(response.body.find(R"("bytes":"10000000")") != std::string::npos);
+  CHECK(upload(photo_path, octet_stream, "").body.find(R"("bytes":"0")") != std::string::npos);
   CHECK(upload("put?message=%7B%22name%22:%22first%22%7D", octet_stream, payload).status == 200);
   CHECK(upload(photo_path, "application/json", "{}").status == 415);
 }
@@ -168,7 +168,7 @@ TEST_CASE_FIXTURE(streaming_fixture, "each line of an NDJSON request body is pas
   const std::string ndjson = "application/x-ndjson";
   std::string marks = "\n \n";
   for (int i = 0; i < 20'000; ++i) marks += "{\"value\": 2}\r\n";
-  CHECK(upload("add", ndjson, marks + "{\"value\": 1}").body == R"({"sum": "40001"})");
+  CHECK(upload("add", ndjson, marks + "{\"value\":1}").body == R"({"sum":"40001"})");
   const auto invalid = upload("add", ndjson, "{\"value\": 1}\n{\"valve\": 1}\n");
   CHECK(invalid.status == 400);
   CHECK(invalid.body.find("valve") != std::string::npos);

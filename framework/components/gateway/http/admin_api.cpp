@@ -66,18 +66,18 @@ result<void> check_serves(const membership::member& member, const reflection::me
 /// Calls one node, and returns its entry in the response to a request for all nodes.
 task<std::string> query_member(http::client_request& request, const call_spec& spec,
                                capnp::DynamicStruct::Reader params, const membership::member& member) {
-  const auto name = json_string(member.name) + ": ";
+  const auto name = json_string(member.name) + ":";
   if (const auto served = check_serves(member, spec.codec->method()); !served)
-    co_return name + R"({"error": )" + error_reply(served.error()).body + "}";
+    co_return name + R"({"error":)" + error_reply(served.error()).body + "}";
   cancellable_call sending(spec.cluster_client.start(spec.codec->method(), params)
                                .to_node(member.id.node)
                                .timeout(fan_out_timeout));
   const auto outcome = co_await sending;
-  if (!outcome) co_return name + R"({"error": )" + error_reply({outcome.error(), {}}).body + "}";
+  if (!outcome) co_return name + R"({"error":)" + error_reply({outcome.error(), {}}).body + "}";
   const auto json = co_await request.convert(outcome.message_bytes(), [codec = spec.codec, outcome] {
     return codec->encode_results(*outcome, max_encoded_bytes);
   });
-  co_return name + (json ? *json : R"({"error": )" + error_reply(json.error()).body + "}");
+  co_return name + (json ? *json : R"({"error":)" + error_reply(json.error()).body + "}");
 }
 
 task<> query_all_members(http::client_request& request, const call_spec& spec,

@@ -38,10 +38,9 @@ class json_codec final : public message_codec {
 
   result<std::string> encode_results(capnp::AnyPointer::Reader results,
                                      std::size_t max_bytes) const override {
-    if (!method_.result_item_type)
-      return reflection::to_json_text(results.getAs<capnp::DynamicStruct>(method_.results), max_bytes);
-    return to_stream_entry(format_, "event: head\n",
-                           reflection::to_json_line(results, *method_.entries.results, max_bytes));
+    auto json = reflection::to_json_line(results, *method_.entries.results, max_bytes);
+    return method_.result_item_type ? to_stream_entry(format_, "event: head\n", std::move(json))
+                                    : std::move(json);
   }
 
   result<std::string> encode_item(capnp::AnyPointer::Reader item, std::size_t max_bytes) const override {

@@ -52,7 +52,7 @@ void check_http(const node& gateway, const std::string& principal) {
     INFO(principal, " calls ", method.name, " by HTTP at ", gateway.name(), ": ", response.body);
     CHECK(response.status == (expected_code(principal, method.name) == code::ok ? 200 : denied));
     if (response.status == 200 && method.name != "stream")
-      CHECK(response.body.find(R"("principal": ")" + principal + R"(", "forwardedBy": ")" + gateway.name()) !=
+      CHECK(response.body.find(R"("principal":")" + principal + R"(","forwardedBy":")" + gateway.name()) !=
             std::string::npos);
   });
   if (principal == "client:clerk")
@@ -164,7 +164,7 @@ TEST_CASE("only methods marked as anonymous can be called without valid credenti
       [&] { return post_as(gateway, "anonymous", "/guard.Vault/forAnonymous").status == 200; }));
   for (const std::string principal : {"anonymous", "client:unknown"}) {
     const auto marked = post_as(gateway, principal, "/guard.Vault/forAnonymous");
-    CHECK(marked.body.find(R"("principal": "anonymous")") != std::string::npos);
+    CHECK(marked.body.find(R"("principal":"anonymous")") != std::string::npos);
     const auto denial = post_as(gateway, principal, "/guard.Box/unrestricted");
     CHECK(denial.status == 401);
     for (const auto* path : {"/guard.Vault/byRole", "/guard.Vault/forAnonymou", "/guard.Vaul/x",
