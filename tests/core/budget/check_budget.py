@@ -14,8 +14,8 @@ from pathlib import Path
 
 BUDGET = Path(__file__).with_name("budget.toml")
 CORE = BUDGET.parents[3] / "framework/core"
-TOLERANCE = {"interface": 0, "size": 0.03, "instructions_per_call": 0.03}
-UPPER_BOUNDS = {"wake_ups_per_call"}  # the sections that have no tolerance, because they depend on timing
+TOLERANCE = {"interface": 0, "size": 0.03, "instructions_per_call": 0.03, "instructions_per_record": 0.03}
+UPPER_BOUNDS = {"wake_ups_per_call", "shapes"}  # the sections that have no tolerance, because they depend on timing
 CALLS = 6400
 
 
@@ -37,11 +37,11 @@ def measure_interface(build, prefix):
     }
 
 
-def measure_instructions(build, profile, in_flight, style):
+def measure_instructions(profile, program, *arguments):
     """Subtracts a short run from a longer one, which cancels out startup, warm-up and shutdown."""
     def count(calls):
         output_of("valgrind", "--quiet", "--tool=callgrind", f"--callgrind-out-file={profile}",
-                  build / "bin/budget_calls", str(calls), str(in_flight), style)
+                  program, str(calls), *arguments)
         return int(re.search(r"^totals: (\d+)", profile.read_text(), re.MULTILINE)[1])
 
     return round((count(2 * CALLS) - count(CALLS)) / CALLS)
@@ -74,16 +74,21 @@ def main():
         sys.exit("valgrind is not installed; run this test with `tools/test --preset release -L budget`")
     build = Path(sys.argv[1]).resolve()
     with tempfile.TemporaryDirectory() as scratch:
-        profile = Path(scratch, "profile")
+        profile, calls = Path(scratch, "profile"), build / "bin/budget_calls"
         measured = {
             "interface": measure_interface(build, Path(scratch, "prefix")),
             "size": {"core_lines": sum(path.read_text().count("\n") for path in CORE.rglob("*.[ch]pp"))},
             "wake_ups_per_call": measure_wake_ups(build),
             "instructions_per_call": {
-                "1_in_flight": measure_instructions(build, profile, 1, "values"),
-                "64_in_flight": measure_instructions(build, profile, 64, "values"),
-                "64_in_flight_zero_copy": measure_instructions(build, profile, 64, "zero-copy"),
+                "1_in_flight": measure_instructions(profile, calls, "1", "values"),
+                "64_in_flight": measure_instructions(profile, calls, "64", "values"),
+                "64_in_flight_zero_copy": measure_instructions(profile, calls, "64", "zero-copy"),
             },
+            "instructions_per_record": {
+                direction: measure_instructions(profile, build / "bin/budget_conversions", direction)
+                for direction in ("to_json", "from_json", "to_protobuf", "from_protobuf")},
+            "shapes": {name: float(value)
+                       for name, value in map(str.split, output_of(build / "bin/budget_shapes").splitlines())},
         }
     sys.exit(0 if compare(measured, tomllib.loads(BUDGET.read_text())) else 1)
 
