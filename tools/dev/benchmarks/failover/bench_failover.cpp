@@ -1,7 +1,7 @@
-// Failover benchmark. It measures errors and latency at a caller when one of three replicas of examples/hello
-// is killed or frozen. The load is open-loop, and latency is measured from each call's scheduled send time.
+// Failover benchmark. It measures errors and latency at a caller when one replica of examples/hello is killed
+// or frozen. The load is open-loop, and latency is measured from each call's scheduled send time.
 //
-//   tools/dev/bench failover --rate 5000 --rounds 5
+//   tools/dev/bench failover --replicas 3 --rate 5000 --rounds 5
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -23,6 +23,15 @@ namespace {
 using namespace std::chrono_literals;
 using namespace troupe;
 
+struct fault {
+  const char* name;
+  int signal_number;
+  std::uint32_t max_attempts = retry_options{}.max_attempts;
+};
+
+// Without retries, each call that reaches the frozen replica fails, so the last row counts these calls.
+constexpr fault faults[] = {{"killed", SIGKILL}, {"frozen", SIGSTOP}, {"frozen, no retries", SIGSTOP, 1}};
+
 struct round_result {
   load::summary before;
   load::summary around_fault;
@@ -30,24 +39,27 @@ struct round_result {
   duration time_to_exclusion{0};
 };
 
-result<round_result> run_round(double rate, int signal_number, const std::filesystem::path& directory) {
+result<round_result> run_round(unsigned replicas, double rate, const fault& injected,
+                               const std::filesystem::path& directory) {
   auto file = local::read_cluster_file(TROUPE_HELLO_EXAMPLE);
   if (!file) return file.error();
-  for (auto& group : file->groups) group.replicas = 3;
+  for (auto& group : file->groups) group.replicas = replicas;
   auto cluster = local::start_ready(*file, directory);
   if (!cluster) return cluster.error();
-  auto caller = local::observe(*cluster);
-  if (!caller) return caller.error();
-  const auto greeter = caller->client<hello::Greeter>();
+  node_options options{.cluster = cluster->name(), .keyring = cluster->keyring()};
+  options.routing.retry.max_attempts = injected.max_attempts;
+  const auto caller = connect(cluster->addresses().front(), options);
+  const auto greeter = caller.client<hello::Greeter>();
   round_result outcome;
   {
     load::generator load(load::steady_rate(rate),
                          [&greeter](auto, auto done) { greeter.greet("ann").then(done); });
     std::this_thread::sleep_for(3s);
     const auto fault_time = runtime::now();
-    if (const auto signaled = cluster->kill("greeter-2", signal_number); !signaled) return signaled.error();
-    for (bool is_eligible = true; is_eligible && runtime::now() < fault_time + 5s;) {
-      const auto explanation = caller->explain("hello.Greeter");
+    if (const auto signaled = cluster->kill("greeter-2", injected.signal_number); !signaled)
+      return signaled.error();
+    for (bool is_eligible = true; is_eligible && runtime::now() < fault_time + 15s;) {
+      const auto explanation = caller.explain("hello.Greeter");
       if (!explanation) return explanation.error();
       for (const auto& candidate : explanation->candidates)
         if (candidate.name == "greeter-2") is_eligible = candidate.exclusion_reason.empty();
@@ -59,7 +71,8 @@ result<round_result> run_round(double rate, int signal_number, const std::filesy
     outcome.before = load.summarize(fault_time - 2s, fault_time);
     outcome.around_fault = load.summarize(fault_time - 200ms, fault_time + 800ms);
     outcome.failed = report.all.errors;
-    for (const auto& failure : report.first_errors) std::fprintf(stderr, "%s\n", failure.message.c_str());
+    if (injected.max_attempts > 1)
+      for (const auto& failure : report.first_errors) std::fprintf(stderr, "%s\n", failure.message.c_str());
   }
   (void)cluster->down();
   return outcome;
@@ -75,10 +88,12 @@ duration median(std::vector<duration> values) {
 
 int main(int argc, char** argv) {
   CLI::App parser(
-      "Kill or freeze one of three replicas under a steady load, and report the caller's errors and "
+      "Kill or freeze one replica under a steady load, and report the caller's errors and "
       "latency.");
+  unsigned replicas = 3;
   double rate = 5000;
   int rounds = 5;
+  parser.add_option("--replicas", replicas, "number of replicas")->check(CLI::Range(2, 250));
   parser.add_option("--rate", rate, "calls per second")->check(CLI::Range(1., 100'000.));
   parser
       .add_option("--rounds", rounds,
@@ -89,14 +104,15 @@ int main(int argc, char** argv) {
   const auto directory =
       std::filesystem::temp_directory_path() / ("troupe-bench-failover-" + std::to_string(::getpid()));
   std::puts("Transport: Unix sockets");
-  std::printf("%g calls/s, 3 replicas, medians of %d rounds\n\n", rate, rounds);
-  std::printf("%-8s %8s %12s %16s %14s %14s\n", "signal", "failed", "p99 before", "p99 at fault",
+  std::printf("%g calls/s, %u replicas; failed calls of all %d rounds, and median times\n\n", rate, replicas,
+              rounds);
+  std::printf("%-18s %8s %12s %16s %14s %14s\n", "fault", "failed", "p99 before", "p99 at fault",
               "max latency", "exclusion time");
-  for (const auto& [name, signal_number] : {std::pair{"SIGKILL", SIGKILL}, std::pair{"SIGSTOP", SIGSTOP}}) {
+  for (const auto& injected : faults) {
     std::uint64_t failed = 0;
     std::vector<duration> p99_before, p99_around_fault, max_latencies, exclusion_times;
     for (int round = 0; round < rounds; ++round) {
-      const auto outcome = run_round(rate, signal_number, directory);
+      const auto outcome = run_round(replicas, rate, injected, directory);
       if (!outcome) return std::fprintf(stderr, "bench_failover: %s\n", outcome.error().message.c_str()), 1;
       failed += outcome->failed;
       p99_before.push_back(outcome->before.p99);
@@ -105,7 +121,7 @@ int main(int argc, char** argv) {
       exclusion_times.push_back(outcome->time_to_exclusion);
     }
     std::printf(
-        "%-8s %8llu %12s %16s %14s %14s\n", name, static_cast<unsigned long long>(failed),
+        "%-18s %8llu %12s %16s %14s %14s\n", injected.name, static_cast<unsigned long long>(failed),
         format_duration(median(p99_before)).c_str(), format_duration(median(p99_around_fault)).c_str(),
         format_duration(median(max_latencies)).c_str(), format_duration(median(exclusion_times)).c_str());
   }
