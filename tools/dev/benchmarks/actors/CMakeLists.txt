@@ -1,6 +1,7 @@
 # Virtual actor benchmarks (tools/dev/bench actors) and chaos test (tools/dev/bench chaos_actors).
 set(tests "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_replica_benchmark(actors)
+target_sources(bench_actors PRIVATE topics.cpp)
 troupe_add_idl(actors_idl "${tests}/components/virtual_actors/cell.capnp")
 target_link_libraries(actors_idl PUBLIC troupe_cluster_view troupe_static_sqlite troupe_static_postgres)
 troupe_add_idl(actors_idl "${PROJECT_SOURCE_DIR}/examples/bank/bank.capnp")

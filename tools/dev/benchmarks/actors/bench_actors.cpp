@@ -1,6 +1,6 @@
 // Virtual actor benchmarks, run against real server processes. They measure call throughput, activation
-// latency, memory per actor, save throughput, rebalancing after a node joins, and recovery after a node is
-// killed.
+// latency, memory per actor, save throughput, deliveries to a topic's subscribers, rebalancing after a node
+// joins, and recovery after a node is killed.
 #include <cstdio>
 #include <fstream>
 #include <future>
@@ -20,6 +20,7 @@
 #include "cluster_view/status_reader.hpp"
 #include "fixture.hpp"
 #include "runtime/clock.hpp"
+#include "topics.hpp"
 
 namespace {
 
@@ -199,6 +200,33 @@ void measure_saves() {
   }
 }
 
+/// Calls that are not idempotent, so the actors record them. They come from 1 node and from 32 nodes.
+void measure_callers() {
+  const actor_cluster testbed(1, {}, store_kind::postgres);
+  std::vector<node> callers;
+  std::vector<client<cells::Cell>> stubs;
+  while (callers.size() < 32)
+    stubs.push_back(
+        callers.emplace_back(value_or_throw(local::observe(*testbed.cluster))).client<cells::Cell>());
+  const auto measure_swaps = [&](std::uint64_t count) {
+    return measure_rate(30'000, 64, [&](auto i) {
+      return stubs[static_cast<std::uint64_t>(i) % count].swap(hash_to_key(1000, i),
+                                                               static_cast<std::uint64_t>(i));
+    });
+  };
+  std::vector<double> one_caller, many_callers, one_client, many_clients;
+  for (int round = 0; round < 5; ++round) {
+    one_caller.push_back(measure_swaps(1));
+    many_callers.push_back(measure_swaps(32));
+    one_client.push_back(run_pgbench(*testbed.postgres, 1, round));
+    many_clients.push_back(run_pgbench(*testbed.postgres, 32, round));
+  }
+  std::printf("recorded calls to 1000 actors, 64 in flight, PostgreSQL: %.0f/s from 1 node, %.0f/s from 32\n",
+              median(one_caller), median(many_callers));
+  std::printf("  pgbench, rows/s with 64 in flight: %.0f from 1 client, %.0f from 32\n", median(one_client),
+              median(many_clients));
+}
+
 void measure_join() {
   constexpr int actors = 100'000;
   actor_cluster testbed(4);
@@ -258,8 +286,9 @@ void measure_kill() {
 
 int main(int argc, char** argv) {
   const std::map<std::string, void (*)()> benchmarks{
-      {"calls", measure_calls}, {"memory", measure_memory}, {"activation", measure_activation},
-      {"saves", measure_saves}, {"join", measure_join},     {"kill", measure_kill}};
+      {"calls", measure_calls},     {"memory", measure_memory}, {"activation", measure_activation},
+      {"saves", measure_saves},     {"join", measure_join},     {"kill", measure_kill},
+      {"callers", measure_callers}, {"topics", measure_topics}};
   std::vector<std::string> selected;
   for (const auto& [name, measure] : benchmarks) selected.push_back(name);
   CLI::App parser("Measure the throughput, latency, memory use and recovery time of virtual actors.");

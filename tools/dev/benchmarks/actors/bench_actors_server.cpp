@@ -1,5 +1,5 @@
 // Server for `bench_actors`. It hosts the same `get` method in three services: an ordinary service, stateless
-// virtual actors, and virtual actors with persistent state.
+// virtual actors, and virtual actors with persistent state. It also hosts topics.
 #include <string>
 
 #include <troupe/troupe.hpp>
@@ -34,5 +34,6 @@ int main(int argc, char** argv) {
     node.host<constant_service<bench::OrdinaryService, std::int64_t>>(config);
     troupe::host_virtual<constant_service<bench::StatelessService>>(node, config, store);
     troupe::host_virtual<troupe::test::cell>(node, config, store, node.name());
+    troupe::host_topics(node, store);
   });
 }
