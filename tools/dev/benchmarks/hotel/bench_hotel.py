@@ -19,6 +19,7 @@ from hotel.deployment import HERE, GrpcDeployment, Load, LoadGenerator, TroupeDe
 
 SYSTEMS = {"Troupe": TroupeDeployment, "gRPC": GrpcDeployment}
 WARM_UP_SECONDS = 5
+MIN_REQUESTS = 10_000  # in each measurement; the p99 of fewer is noise
 SAMPLE_RESPONSES = set()  # from all runs
 # The format of each figure that `measure` returns.
 COLUMNS = {"Successes/s": ",.0f", "Failed": ",.0f", "Not sent": ",.0f", "p50 in ms": ",.1f", "p99 in ms": ",.1f",
@@ -64,6 +65,7 @@ FAULTS = {"slow": ("One slow replica", slow_down_replica), "kill": ("One replica
 
 def measure(system, rate, fault, seconds, generator_core):
     """Returns a figure for each of COLUMNS. Latency and CPU time are for each successful request."""
+    seconds = max(seconds, math.ceil(MIN_REQUESTS / rate))
     with system() as deployment:
         deployment.start()
         # Requests end at their timeout of one second, so this many connections let k6 start them all.
@@ -104,7 +106,8 @@ def main():
     parser.add_argument("--fault-rate", type=int, default=400, help="requests per second in the runs with a fault")
     parser.add_argument("--faults", nargs="*", choices=FAULTS, default=list(FAULTS))
     parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS))
-    parser.add_argument("--seconds", type=int, default=15, help="the length of a measurement")
+    parser.add_argument("--seconds", type=int, default=15,
+                        help=f"the length of a measurement; it is extended to at least {MIN_REQUESTS:,} requests")
     parser.add_argument("--rounds", type=int, default=3, help="the table shows the medians")
     arguments = parser.parse_args()
     pod_network.enter()
