@@ -21,6 +21,14 @@ call<capnp::AnyPointer> dynamic_client::start(const method_view& method,
   return call<capnp::AnyPointer>({prepare(method, params), channel_});
 }
 
+call<capnp::AnyPointer> dynamic_client::start(const method_view& method,
+                                              std::shared_ptr<capnp::MessageBuilder> params) const {
+  auto outgoing = address(
+      method, params->getRoot<capnp::AnyPointer>().asReader().getAs<capnp::DynamicStruct>(method.params));
+  outgoing->envelope().adopt_params(std::move(params));
+  return call<capnp::AnyPointer>({std::move(outgoing), channel_});
+}
+
 stream_call<capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_stream(
     const method_view& method, capnp::DynamicStruct::Reader params, size_admission admit) const {
   auto prepared = prepare_streams(method, params);
@@ -65,6 +73,14 @@ router::call_ptr dynamic_client::prepare_streams(const method_view& method,
 
 router::call_ptr dynamic_client::prepare(const method_view& method,
                                          capnp::DynamicStruct::Reader params) const {
+  auto outgoing = address(method, params);
+  outgoing->envelope().reserve(channel_->params_size_of(outgoing->spec.method));
+  outgoing->params().setAs<capnp::DynamicStruct>(params);
+  return outgoing;
+}
+
+router::call_ptr dynamic_client::address(const method_view& method,
+                                         capnp::DynamicStruct::Reader params) const {
   const auto& info = method.info;
   auto outgoing = router::outgoing_call::make();
   struct call_names {
@@ -75,7 +91,6 @@ router::call_ptr dynamic_client::prepare(const method_view& method,
       std::allocate_shared<call_names>(detail::pool_allocator<call_names>(),
                                        call_names{info.service, info.name, info.policy, info.readers.lock()});
   outgoing->init({names->service, info.interface_id, info.ordinal}, names->name);
-  outgoing->envelope().reserve(channel_->params_size_of(outgoing->spec.method));
   if (!info.layout.empty()) outgoing->envelope().set_layout(info.layout);
   if (!principal_.empty()) outgoing->envelope().set_on_behalf_of(principal_);
   outgoing->spec.policy = names->policy;
@@ -89,7 +104,6 @@ router::call_ptr dynamic_client::prepare(const method_view& method,
   if (info.policy == rpc::owner_policy) outgoing->key_text = affinity_text(method, params);
   if (!method.cost.empty())
     outgoing->spec.cost = rpc::cost_of(cost_amount(method, params), method.typical_cost);
-  outgoing->params().setAs<capnp::DynamicStruct>(params);
   return outgoing;
 }
 

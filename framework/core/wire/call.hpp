@@ -120,7 +120,11 @@ class request_envelope {
   void begin(const method_address& method);
   /// Like `begin`, but copies all fields from `other`.
   void begin_copy(request_envelope& other);
-  capnp::AnyPointer::Builder params() { return payload_.getRoot<capnp::AnyPointer>(); }
+  capnp::AnyPointer::Builder params() {
+    return (adopted_payload_ ? *adopted_payload_ : payload_).getRoot<capnp::AnyPointer>();
+  }
+  /// Makes the root of `built` the parameters, without a copy. Nothing else may use `built` afterward.
+  void adopt_params(std::shared_ptr<capnp::MessageBuilder> built) { adopted_payload_ = std::move(built); }
   /// See `message_builder::reserve`. Must be called before `params`.
   void reserve(size_hint& hint) { payload_.reserve(hint); }
   /// Sets the request's key-value metadata. May be called at most once.
@@ -161,8 +165,9 @@ class request_envelope {
 
   /// Returns the request as it is now. The result is valid until the envelope is changed.
   outgoing_message message() {
-    return outgoing_message(header_, chain_, extension_ ? extension_->segments() : nullptr,
-                            payload_.segments());
+    return outgoing_message(
+        header_, chain_, extension_ ? extension_->segments() : nullptr,
+        adopted_payload_ ? adopted_payload_->getSegmentsForOutput() : payload_.segments());
   }
 
  private:
@@ -171,6 +176,7 @@ class request_envelope {
   std::uint64_t forwarded_origin_ = 0;          // A hash of the principal of `set_on_behalf_of`.
   std::unique_ptr<message_builder> extension_;  // Null until one of its fields is set.
   message_builder payload_;
+  std::shared_ptr<capnp::MessageBuilder> adopted_payload_;  // If set, it replaces `payload_`.
 };
 
 // The following functions require `source` to be a request frame.

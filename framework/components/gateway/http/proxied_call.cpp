@@ -83,6 +83,8 @@ class decoded_message final : private inline_segment, public capnp::MallocMessag
   capnp::DynamicStruct::Reader as(capnp::StructSchema schema) {
     return root().getAs<capnp::DynamicStruct>(schema);
   }
+  /// Call this when the message is complete, and something else has reserved its `bytes`.
+  void release_reservation() { memory_ = {}; }
   std::size_t bytes() { return sizeInWords() * sizeof(capnp::word); }
 
   /// Reserves the worst case for the parser's index of the input.
@@ -103,7 +105,12 @@ class decoded_message final : private inline_segment, public capnp::MallocMessag
     const auto needed = allocated_bytes_ + min_words * sizeof(capnp::word);
     if (needed > max_bytes_) throw body_reader::expands_too_much();
     reserve(memory_, needed);
-    const auto segment = MallocMessageBuilder::allocateSegment(min_words);
+    // Pointers between segments are slow, so each later one has room for the expected size of the message.
+    constexpr std::size_t max_expected_bytes = 64u << 10;
+    const auto expected_words =
+        static_cast<capnp::uint>(std::min(2 * input_bytes_, max_expected_bytes) / sizeof(capnp::word));
+    const auto segment = MallocMessageBuilder::allocateSegment(
+        allocated_bytes_ == 0 ? min_words : std::max(min_words, expected_words));
     allocated_bytes_ += segment.size() * sizeof(capnp::word);
     return segment;
   }
@@ -233,13 +240,13 @@ task<> proxied_call::run_unary() {
     if (const auto admitted = admit(http::request_kind::call, bytes - http::counted_bytes(bytes)); !admitted)
       co_return protocol_.fail(admitted.error());
   succeed_or_fail(http::reserve(*request_.memory(), bytes, "the call was not executed"));
+  params->release_reservation();
   // The router reserves a large response on its own event loop, and only before it completes the call.
   const auto reserved = std::make_shared<result<void>>();
-  auto sending = prepare(spec_.cluster_client.start(method_, params->as(method_.params)),
+  auto sending = prepare(spec_.cluster_client.start(method_, std::move(params)),
                          [reserved, memory = std::weak_ptr(request_.memory())](std::size_t size) {
                            return *reserved = reserve_response(memory.lock(), size);
                          });
-  params = nullptr;
   auto outcome = co_await sending;
   if (outcome) *reserved = reserve_response(request_.memory(), outcome.message_bytes());
   if (!*reserved) co_return protocol_.fail(reserved->error());

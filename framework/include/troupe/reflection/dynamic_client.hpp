@@ -15,6 +15,7 @@
 
 #include <capnp/any.h>
 #include <capnp/dynamic.h>
+#include <capnp/message.h>
 
 #include <troupe/client.hpp>
 #include <troupe/method_traits.hpp>
@@ -64,6 +65,10 @@ class dynamic_client {
   /// Creates a unary call with a copy of `params`. The method's annotations and affinity key apply, as with a
   /// generated stub.
   call<capnp::AnyPointer> start(const method_view& method, capnp::DynamicStruct::Reader params) const;
+  /// Like the function above, but sends the root of `params` without a copy. The call may destroy `params` on
+  /// any thread. REQUIRES: the root is a `method.params`, and nothing else uses the message afterward.
+  call<capnp::AnyPointer> start(const method_view& method,
+                                std::shared_ptr<capnp::MessageBuilder> params) const;
 
   /// Creates a call to a server-streaming method. If `admit` is set, it is called with the size of each
   /// incoming item, and can fail the stream to limit memory use.
@@ -85,6 +90,8 @@ class dynamic_client {
   /// Creates an unsent call of a streaming method, with `params` as its parameters, and sets up its streams.
   detail::call_ptr prepare_streams(const method_view& method, capnp::DynamicStruct::Reader params) const;
   detail::call_ptr prepare(const method_view& method, capnp::DynamicStruct::Reader params) const;
+  /// Creates an unsent call that is routed by `params`, but does not contain them yet.
+  detail::call_ptr address(const method_view& method, capnp::DynamicStruct::Reader params) const;
 
   detail::channel_ptr channel_;
   std::string principal_;  // if empty, calls are authorized as this node
