@@ -259,7 +259,7 @@ task<> activation::deactivate(const char* reason) {
 task<> activation::settle() {
   co_await detail::detach_from_cancellation();
   co_await wait_for_gate(gate());
-  while (scheduling.unsent_responses > 0 && !end_reason()) co_await wait_for_update();
+  while (scheduling.unsent_responses > 0 && !end_reason()) co_await signals().wait_for_update();
 }
 
 void activation::spawn(task<> work) {
@@ -794,16 +794,10 @@ task<> activation::run_reminder_hook(const std::string& name, scheduled_timer ti
 
 // --- Waiting for changes -------------------------------------------------------------------------------
 
-detail::permit_awaiter activation::wait_for_update() {
-  auto& updated = cold_fields().updated;
-  if (!updated) updated.emplace();
-  return updated->wait();
-}
-
 void activation::notify_update() {
-  if (!cold_ || !cold_->updated) return;
-  cold_->updated->set();
-  cold_->updated->reset();
+  if (!cold_) return;
+  if (end_reason() || !runtime().ownership->leases().has_lease(runtime().now())) cold_->signals.notify_loss();
+  cold_->signals.notify_update();
 }
 
 detail::permit_awaiter activation::wait_for_change() {
@@ -812,7 +806,7 @@ detail::permit_awaiter activation::wait_for_change() {
         code::failed_precondition,
         "a turn of " + name() +
             " waits for a change that only a later turn can make; wait in a streaming or interleaved method");
-  return wait_for_update();
+  return signals().wait_for_update();
 }
 
 task<> activation::changed(std::shared_ptr<const void> seen) {

@@ -15,6 +15,7 @@
 
 #include "api/activation_interface.hpp"
 #include "virtual_actors/activation/actor_collections.hpp"
+#include "virtual_actors/activation/change_signals.hpp"
 #include "virtual_actors/records/decoded_state.hpp"
 #include "virtual_actors/records/scheduled_timer.hpp"
 #include "virtual_actors/transaction/actor_storage.hpp"
@@ -118,9 +119,7 @@ class activation final : public activation_interface, private actor_storage::lis
 
   /// Returns true if the actor has been activated, and has been neither deleted nor deactivated since.
   bool is_active() const { return is_active_ && scheduling.is_listed && !end_reason(); }
-  /// Returns an awaitable that completes when a change is sealed or committed, the activation ends, or an
-  /// attempt to activate the actor finishes. Cancellation interrupts it.
-  detail::permit_awaiter wait_for_update();
+  change_signals& signals() { return cold_fields().signals; }
   void notify_update();
 
   detail::state_value& state() override;
@@ -182,9 +181,9 @@ class activation final : public activation_interface, private actor_storage::lis
     due_entries due;
     std::unique_ptr<message_delivery> messages;
     work_source last_source = work_source::inbox;
-    std::string firing_reminder;         // its entry's name; cleared if a sealed change touches the entry
-    std::string suspect_call;            // the name of this turn's call, if it may be a suspect
-    std::optional<async_event> updated;  // see `wait_for_update`
+    std::string firing_reminder;  // its entry's name; cleared if a sealed change touches the entry
+    std::string suspect_call;     // the name of this turn's call, if it may be a suspect
+    change_signals signals;
   };
 
   /// What the current turn has changed, but has not staged yet.

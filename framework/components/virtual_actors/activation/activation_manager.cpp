@@ -515,7 +515,7 @@ task<bool> activation_manager::lend_to_delivery(activation& actor, time_point de
   deadline = std::min(deadline, runtime_.now() + max_wait);
   while (!actor.scheduling.is_delivery_queued) {
     if (actor.end_reason() || runtime_.now() >= deadline) co_return false;
-    (void)co_await with_timeout(deadline - runtime_.now(), actor.wait_for_update()).result();
+    (void)co_await with_timeout(deadline - runtime_.now(), actor.signals().wait_for_update()).result();
   }
   if (actor.end_reason()) co_return false;
   actor.scheduling.waiters.wake_one();
@@ -561,7 +561,7 @@ task<> activation_manager::wait_until_stale(activation& actor, bool is_stream) c
   co_await detail::detach_from_cancellation();  // the handler itself reacts to a cancellation
   // The lease is also checked after each commit, because a late commit may be unknown to the next owner.
   while (!actor.end_reason() && (!is_stream || leases().has_lease(runtime_.now())))
-    co_await actor.wait_for_update();
+    co_await actor.signals().wait_for_loss();
 }
 
 task<std::variant<activation_ptr, redirection>> activation_manager::find_active(const turn& request) {
@@ -579,7 +579,7 @@ task<std::variant<activation_ptr, redirection>> activation_manager::find_active(
     // If another turn is activating the actor, wait for the activation, but not for the rest of that turn.
     if (actor && actor->scheduling.is_busy && !actor->end_reason()) {
       if (request.call_context != nullptr) reject_call_cycle(*actor, *request.call_context);
-      co_await actor->wait_for_update();
+      co_await actor->signals().wait_for_update();
       continue;
     }
     auto activating_turn = request;
