@@ -30,7 +30,7 @@ struct keepalive_timing {
             .close_timeout = std::max<duration>(2 * options.timeout, 15s)};
   }
 
-  /// Returns the factor by which `interval` grows for a connection without calls, if a router has this many.
+  /// Returns the factor by which `interval` grows for an idle connection, if this many share the calls.
   /// Each connection gets fewer calls in proportion, so no more of them reach a frozen peer. Together, the
   /// connections are pinged as often as `connections_at_full_rate` would be.
   double idle_stretch(std::size_t connections) const {

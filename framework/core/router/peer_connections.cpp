@@ -429,8 +429,8 @@ bool peer_connections::liveness::update(const net::connection& connection, durat
 }
 
 void peer_connections::check_keepalive(peer& remote, time_point now, close_list& to_close) {
-  auto stretch = context_.keepalive.idle_stretch(dialed_peers_.size());
-  if (stretch > 1 && listener_.has_attempts_on(remote.id)) stretch = 1;
+  const auto stretch =
+      context_.keepalive.idle_stretch(std::min(dialed_peers_.size(), listener_.count_equal_peers(remote.id)));
   const auto status = remote.health.keepalive.check(now, stretch * random_.between(.6, 1));
   if (status == keepalive_status::send_ping) {
     (void)remote.connection->send(wire::encode(wire::ping{to_micros(now.time_since_epoch())}),

@@ -71,8 +71,8 @@ class peer_connections final : public net::connection::owner {
     /// Called after a group of related callbacks, such as those for the frames of one read.
     virtual void on_batch_end() = 0;
 
-    /// Returns true if a call or a stream may be waiting for `node`. Must be cheap.
-    virtual bool has_attempts_on(node_id node) const = 0;
+    /// See `peer_manager::count_equal_peers`. Also returns 1 if `node` has an open stream. Must be cheap.
+    virtual std::size_t count_equal_peers(node_id node) const = 0;
 
     // After the pool replaces a connection, it keeps the old one open until the attempts on it have
     // completed.

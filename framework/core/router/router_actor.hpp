@@ -85,8 +85,8 @@ class router_actor final : public runtime::pinned_actor, private peer_connection
   }
   /// Arms the timer, and updates this router's part of `channel_impl::open_stream_count`.
   void on_batch_end() override;
-  bool has_attempts_on(node_id node) const override {
-    return core_.peers().may_have_attempts(node) || streams_.has_streams_on(node);
+  std::size_t count_equal_peers(node_id node) const override {
+    return streams_.has_streams_on(node) ? 1 : core_.peers().count_equal_peers(node);
   }
   std::vector<attempt_id> attempts_on(node_id node) const override;
   bool is_in_flight(attempt_id attempt, node_id node) const override;

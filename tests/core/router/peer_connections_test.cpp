@@ -45,7 +45,7 @@ struct fake_router : peer_connections::listener {
     loads.emplace_back(response.load.metrics);
   }
   void on_unresponsive(node_id node, time_point) override { unresponsive.push_back(node); }
-  bool has_attempts_on(node_id) const override { return attempts_are_in_flight; }
+  std::size_t count_equal_peers(node_id) const override { return 1; }
   std::vector<attempt_id> attempts_on(node_id) const override { return {}; }
   bool is_in_flight(attempt_id, node_id) const override { return attempts_are_in_flight; }
   void on_connection_replaced(node_id, const std::set<attempt_id>&, duration, time_point) override {}

@@ -192,8 +192,8 @@ constexpr std::array keepalive_option_table = {
     option_of<&keepalive_options::timeout>(
         "timeout", between(10ms, 1min),
         "How long to wait for a response to a ping before the peer is considered unresponsive. A ping is "
-        "sent within 5/8 of this time without incoming data. Raising it tolerates longer pauses, but delays "
-        "failover."),
+        "sent within 5/8 of this time without incoming data, or later to an idle replica of a large service. "
+        "Raising it tolerates longer pauses, but delays failover."),
 };
 static_assert(covers_all_members<keepalive_options>(keepalive_option_table));
 

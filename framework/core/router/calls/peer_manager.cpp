@@ -1,6 +1,7 @@
 #include "router/calls/peer_manager.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace troupe::router {
@@ -169,10 +170,17 @@ const node_state::replica* peer_manager::find_replica(node_id id, service_ref se
   return node != nullptr ? node->find(service) : nullptr;
 }
 
-bool peer_manager::may_have_attempts(node_id id) const {
+std::size_t peer_manager::count_equal_peers(node_id id) const {
   const node_state* node = nodes_.find(id);
   // The attempts on a replica that has left are no longer counted.
-  return node == nullptr || node->status != node_status::serving || services_.has_attempts_on(*node);
+  if (node == nullptr || node->status != node_status::serving || services_.has_attempts_on(*node)) return 1;
+  // A client overrules a report of the node's death only if the node has responded very recently.
+  if (node->suspected) return 1;
+  auto count = std::numeric_limits<std::size_t>::max();
+  for (const auto& replica : node->replicas)
+    if (const auto& service = services_[replica.service]; service.is_in_use)
+      count = std::min<std::size_t>(count, service.replica_count);
+  return count;
 }
 
 bool peer_manager::is_served_by_other(node_id excluded, std::string_view service) const {

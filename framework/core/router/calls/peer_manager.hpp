@@ -62,8 +62,11 @@ class peer_manager {
   node_state* find(node_id id) { return nodes_.find(id); }
   /// Returns null if the node is unknown or does not host the service.
   const node_state::replica* find_replica(node_id id, service_ref service) const;
-  /// Returns false only if no attempt is in flight on the node. Open streams do not count.
-  bool may_have_attempts(node_id id) const;
+  /// Returns the number of nodes, including this one, that could get its next call instead. The more there
+  /// are, the less a late ping costs. That is the replica count of its smallest service in use, or the
+  /// largest possible value if it has none. It is 1 if the node is suspected, or may have an attempt in
+  /// flight.
+  std::size_t count_equal_peers(node_id id) const;
   /// Returns true if a node other than `excluded` serves the service and is not draining.
   bool is_served_by_other(node_id excluded, std::string_view service) const;
   /// Returns true if the process that `node` identifies (by node ID and start timestamp) serves the service

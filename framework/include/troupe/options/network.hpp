@@ -55,8 +55,8 @@ struct connection_options {
 /// The options in the section `keepalive`. Pings detect an unresponsive peer long before TCP would.
 struct keepalive_options {
   /// A peer is considered unresponsive if nothing is received for this long after a ping, from 10 ms to 1
-  /// min. A ping is sent after 5/8 of this time without incoming data. Raising it tolerates longer pauses,
-  /// but calls wait longer for a dead peer.
+  /// min. A ping is sent after 5/8 of this time without incoming data, or later to an idle replica of a large
+  /// service. Raising it tolerates longer pauses, but calls wait longer for a dead peer.
   duration timeout = 400ms;
 };
 

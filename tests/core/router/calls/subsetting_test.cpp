@@ -362,3 +362,18 @@ TEST_CASE("an on-demand connection is kept for one minute") {
   CHECK(actions_of_type<disconnect>(parts.out).size() == 1);
   CHECK(node.link == link_state::idle);
 }
+
+TEST_CASE("the replicas of a small service are watched as closely in a large cluster as alone") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  add_callers(fixture);
+  const auto& peers = fixture.core.peers();
+  fixture.start_call();
+  const auto sent = fixture.all<send_attempt>().back();
+  CHECK(peers.count_equal_peers(sent.to) == 1);
+  fixture.respond(sent.attempt);
+  CHECK(peers.count_equal_peers(sent.to) == 3);
+  CHECK(peers.count_equal_peers(node_number(1000)) > 60);
+  fixture.set_status(1, node_status::serving, true);
+  CHECK(peers.count_equal_peers(node_number(1)) == 1);
+}
