@@ -37,7 +37,7 @@ using json_kind = json_document::kind;
 /// not count groups.
 constexpr std::size_t max_message_depth = 64;
 
-/// Returns the start of a map key in quotes, for an error message.
+/// Returns the start of a map key or an enum value in quotes, for an error message.
 std::string quoted_key(std::string_view key) {
   constexpr std::size_t max_bytes = 64;
   return json_string(key.substr(0, max_bytes)) + (key.size() > max_bytes ? "..." : "");
@@ -194,7 +194,9 @@ std::string fill_data(const value_path& path, json_value value, value_builder& t
 }
 
 std::string not_an_enum_value(const value_path& path, json_value value, capnp::Type type) {
-  return type_mismatch(path, value, "one of " + strings::join(enum_json_names(type), ", "));
+  const auto expected = "one of " + strings::join(enum_json_names(type), ", ");
+  if (!value.is_string()) return type_mismatch(path, value, expected);
+  return path.text() + " must be " + expected + ", but is " + quoted_key(value.string());
 }
 
 /// Stores an enum value given by name or by number. Numbers are accepted because the JSON encoder writes them

@@ -90,7 +90,7 @@ TEST_CASE("mismatched JSON is rejected with the field's path and the expected pa
        "unknown field 'sheet.papre'; did you mean 'paper'?\nsheet: (paper :Paper, "},
       {R"({"sheet": 5})", "sheet must be an object, but is a number"},
       {R"({"sheet": {"ink": "dry"}})", "sheet.ink must be a number (Float32), but is a string"},
-      {R"({"sheet": {"paper": "blue"}})", "sheet.paper must be one of plain, lined, but is a string"},
+      {R"({"sheet": {"paper": "blue"}})", R"(sheet.paper must be one of plain, lined, but is "blue")"},
       {R"({"sheet": {"lines": "a"}})", "sheet.lines must be an array (List(Text)), but is a string"},
       {R"({"sheet": {"lines": ["a", 1]}})", "sheet.lines[1] must be a string, but is a number"},
       {R"({"sheet": {"at": {"row": 65536}}})", "sheet.at.row is not an integer in the range of UInt16"},
