@@ -1,7 +1,9 @@
 #include "standard_forms.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "types.hpp"
 
@@ -23,7 +25,27 @@ std::optional<std::string> problem_of_optional(capnp::StructSchema::Field field)
   return std::nullopt;
 }
 
+std::vector<capnp::Type> arguments_of(capnp::Type type, const value_names& names) {
+  if (type.isStruct()) return names.arguments_of(type.asStruct());
+  std::vector<capnp::Type> arguments;
+  if (type.isInterface() && type.asInterface().getProto().getIsGeneric())
+    for (const auto argument :
+         type.asInterface().getBrandArgumentsAtScope(type.asInterface().getProto().getId()))
+      arguments.push_back(argument);
+  return arguments;
+}
+
+/// The code that Cap'n Proto generates loses the schema of an enum in a type argument, so a node could not
+/// describe its service.
+bool has_enum_argument(capnp::Type type, const value_names& names) {
+  return std::ranges::any_of(arguments_of(innermost_type(type), names), [&](capnp::Type argument) {
+    return innermost_type(argument).isEnum() || has_enum_argument(argument, names);
+  });
+}
+
 std::optional<std::string> problem_of_type(capnp::Type type, const value_names& names) {
+  if (has_enum_argument(type, names))
+    return "Cap'n Proto does not support a list of enums as a type argument; put the list into a struct";
   const auto element = innermost_type(type);
   if (!element.isStruct()) return std::nullopt;
   if (type.isList() && wire::wrapped_value(element) && !wire::is_proto_enum(element))

@@ -14,6 +14,7 @@ struct Containers {
   wrappers @0 :List(Troupe.Int32Value);
   byData @1 :Troupe.Map(Data, Text);
   nested @2 :Troupe.Map(Text, Troupe.Map(Troupe.Float64Value, Text));
+  colors @3 :Troupe.Map(Text, List(Color));
 }
 
 struct TwoFields $Troupe.wrapper {
