@@ -54,6 +54,13 @@ find_file(TROUPE_CHART_JS chart.min.js PATH_SUFFIXES share/javascript/chart.js
   DOC "The minified script of Chart.js 3.9, which is embedded in the dashboard")
 find_package(SQLite3 3.35 QUIET)
 find_package(PostgreSQL QUIET)
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CROSSCOMPILING)
+  # Prefer the system's interpreter, which has the distribution's packages, to another one on the PATH.
+  find_program(Python3_EXECUTABLE python3 HINTS /usr/bin)
+  find_package(Python3 3.10 QUIET COMPONENTS Interpreter Development.Module)
+  set(PYBIND11_NOPYTHON ON)
+  find_package(pybind11 2.10 CONFIG QUIET)
+endif()
 
 if(TROUPE_TESTS OR TROUPE_BENCHMARKS)
   include(TroupeGrpc)

@@ -123,6 +123,7 @@ foreach(target troupe_static_caf troupe_shared_caf)
     target_link_libraries(${target} INTERFACE CAF::core)
   endif()
 endforeach()
+include(components/python/package.cmake)
 troupe_add_core_component()
 
 get_target_property(public_schema_headers troupe_idl TROUPE_INSTALLED_HEADERS)

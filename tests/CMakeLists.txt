@@ -39,6 +39,7 @@ add_tests_below(components/monitoring NEEDS monitoring sqlite)
 add_tests_below(components/gateway NEEDS gateway sqlite)
 add_tests_below(components/dashboard NEEDS dashboard sqlite)
 add_tests_below(components/caf NEEDS caf testing)
+add_tests(python DIRECTORIES components/python NEEDS dashboard sqlite postgres testing caf)
 add_tests(simulation DIRECTORIES simulation NEEDS testing)
 add_tests(end_to_end
   DIRECTORIES

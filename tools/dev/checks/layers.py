@@ -30,7 +30,8 @@ LIBRARY_INCLUDES = [
     (r"prometheus/", "prometheus"), (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"),
     (r"boost/", "beast"), (r"nghttp2/", "nghttp2"), (r"zlib\.h$", "zlib"), (r"google/protobuf/", "protobuf"),
     (r"openssl/", "openssl"), (r"xxh(ash|3)\.h$", "xxhash"), (r"arpa/inet\.h$", "addresses system"),
-    (r"backtrace\.h$", "backtrace"), (r"(sys|netinet|net|arpa|linux|bits|sanitizer)/|\w+\.h$", "system")]
+    (r"backtrace\.h$", "backtrace"), (r"pybind11/", "pybind11"),
+    (r"(sys|netinet|net|arpa|linux|bits|sanitizer)/|\w+\.h$", "system")]
 IO_HEADERS = set("thread mutex shared_mutex condition_variable future semaphore latch barrier stop_token iostream "
                  "fstream ostream istream sstream filesystem random coroutine ctime csignal".split())
 # Each entry is (pattern, description, library that allows it). If the library is None, only pure modules are checked.

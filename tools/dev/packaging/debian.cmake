@@ -90,6 +90,11 @@ list(FILTER library_packages EXCLUDE REGEX testing)
 list(JOIN library_packages ", " example_libraries)
 troupe_add_package(examples troupe-examples devel
   "Ready-to-run example clusters and their source code." "${example_libraries}, troupe (= ${PROJECT_VERSION})")
+if(TARGET troupe_python_package)
+  math(EXPR next_python "${Python3_VERSION_MINOR} + 1")
+  troupe_add_package(python python3-troupe python "The Python client, which calls services without a gateway."
+    "python3 (>= 3.${Python3_VERSION_MINOR}~), python3 (<< 3.${next_python})")
+endif()
 troupe_add_package(documentation troupe-doc doc
   "HTML documentation: tutorial, guides and reference." "")
 set(CPACK_DEBIAN_DOCUMENTATION_PACKAGE_ARCHITECTURE all)
