@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/escape.hpp"
 #include "base/strings.hpp"
-#include "base/url.hpp"
 #include "expect.hpp"
 #include "http/codec/uri.hpp"
 #include "reflection/fields/path_template.hpp"
