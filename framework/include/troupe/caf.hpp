@@ -86,8 +86,8 @@ auto remote_actor(node& caller) {
 ///
 /// The actor exits when an instance of the service or its published actor does, so monitor it to learn of
 /// that. The exit reason is INTERNAL after a crash, and normal if the node has stopped. Call this function
-/// again for the restarted service. Throws `start_error` if the node does not host the service, or is
-/// stopping.
+/// again for the restarted service. If the supervisor has not noticed the crash yet, that handle exits too.
+/// Throws `start_error` if the node does not host the service, or is stopping.
 template <class Interface>
 auto hosted_actor(node& host,
                   const std::string& service = std::string(client<Interface>::descriptor().service)) {

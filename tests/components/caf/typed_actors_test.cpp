@@ -213,9 +213,12 @@ TEST_CASE_FIXTURE(bank_cluster, "caf: the handle of a hosted service exits when 
   CHECK(crash.message == "service bank.Ledger crashed: the books do not balance");
   CHECK(ask_balance(self, local) == "UNAVAILABLE");
 
-  const auto restarted = troupe::hosted_actor<bank::Ledger>(node);
+  bank::LedgerActor restarted;
+  CHECK(cluster.eventually([&] {
+    restarted = troupe::hosted_actor<bank::Ledger>(node);
+    return ask_balance(self, restarted) == node.name();
+  }));
   self->monitor(restarted);
-  CHECK(cluster.eventually([&] { return ask_balance(self, restarted) == node.name(); }));
   node.stop();
   CHECK(troupe::to_call_error(await_down(self)).code != code::internal);
   CHECK_THROWS_AS(troupe::hosted_actor<bank::Ledger>(node), troupe::start_error);
