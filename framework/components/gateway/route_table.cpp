@@ -78,7 +78,7 @@ std::optional<route_match> route_table::find(std::string_view verb, std::string_
     auto variables = route->rule.path.match(path);
     if (!variables) continue;
     const auto is_wanted = [verb](const method_route& any) { return any.rule.verb == route_verb_of(verb); };
-    // Only the route that it has lost to takes the requests of a refused route.
+    // Requests for a refused route may go only to the route that won the conflict.
     const bool replaces_found =
         !found || (is_wanted(*route) &&
                    (!is_wanted(*found->route) ||

@@ -2,7 +2,7 @@
 // `Deduplication` in idl/troupe/call.capnp defines what each attempt reports.
 //
 // A call is *settled* if it has ended, and none of its attempts can still arrive anywhere. Any actor may
-// forget it without a trace. An actor may forget any other call only if it goes on rejecting its late
+// forget it without a trace. An actor may forget any other call only if it keeps rejecting its late
 // attempts.
 #pragma once
 

@@ -1,8 +1,8 @@
 // The server's hook for converting messages between two versions of a schema that was imported from a .proto
 // file. The component `troupe::proto_layout` implements it.
 //
-// Each request to an imported method carries the caller's *layout*, which says where its version stores each
-// field. `RequestExtension.layout` in call.capnp specifies the encoding.
+// Each request to an imported method carries the caller's *layout*, the position of each field in its
+// version. `RequestExtension.layout` in call.capnp specifies the encoding.
 #pragma once
 
 #include <cstddef>

@@ -61,7 +61,7 @@ def _with_key(method: Method, value: Any, path: list[str], key: Any) -> Any:
 
 
 def _require_key(method: Method, value: Any) -> None:
-    """The host cannot tell a missing key from 0, so the call would go to the wrong actor."""
+    """The host cannot distinguish a missing key from 0, so the call would go to the wrong actor."""
     for name in method.key_path:
         if isinstance(value, Mapping) and value.get(name) is None:
             raise TypeError(f"{method.qualified_name}: the actor key is missing; pass {'.'.join(method.key_path)}, or "

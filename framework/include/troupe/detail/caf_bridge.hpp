@@ -236,7 +236,7 @@ class publication;
 using publication_ptr = std::shared_ptr<publication>;
 
 using actor_factory = std::function<caf::actor()>;
-/// Tells the handlers of one service instance that the published actor has exited, and why.
+/// Notifies the handlers of one service instance that the published actor has exited, and why.
 struct exit_watch;
 using exit_watch_ptr = std::shared_ptr<exit_watch>;
 
