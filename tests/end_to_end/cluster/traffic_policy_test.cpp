@@ -186,6 +186,32 @@ arguments = ["--version-label", "v2"]
   CHECK(version() == "0");
 }
 
+TEST_CASE("a rollback to a version from before a running canary keeps the canary's percentage") {
+  const cli_fixture cli;
+  cli.directory().write("cluster.toml", R"([cluster]
+name = "hello"
+[[node]]
+name = "stable"
+run = "hello_greeter"
+[[node]]
+name = "canary"
+run = "hello_greeter"
+arguments = ["--version-label", "v2"]
+)");
+  cli.run_ok("up --no-gateway .");
+  cli.run_ok("policy hello.Greeter by_load");
+  cli.run_ok("canary hello.Greeter v2 5");
+  const auto refused = cli.run("policy rollback hello.Greeter");
+  CHECK(refused.exit_code == 1);
+  CHECK(contains(refused.err, "run 'troupe canary hello.Greeter v2 0'"));
+
+  const auto before = cli.run_ok("policy show").out;
+  cli.run_ok("policy hello.Greeter round_robin");
+  CHECK(contains(cli.run_ok("policy rollback hello.Greeter --to 1").err, "keeps the percentage"));
+  const auto without_version = [](const std::string& shown) { return shown.substr(shown.find('\n')); };
+  CHECK(without_version(cli.run_ok("policy show").out) == without_version(before));
+}
+
 TEST_CASE("policy signs its changes, and warns if no node has saved them") {
   const cli_fixture cli;
   cli.directory().write("cluster.toml",

@@ -185,31 +185,38 @@ void require_known_services(const connection& cluster, const policy_client& poli
   }
 }
 
-/// Throws `command_error` if a table drops the percentage that a command has given to a canary, which would
-/// then get a full share of the calls. A canary at 0% counts even if it is down, because it may be crashing.
+/// Returns the percentages that a command has given to canaries, and that `proposed` lacks. Those canaries
+/// would get a full share of the calls. A canary at 0% counts even if it is down, because it may be crashing.
+auto find_dropped_canaries(const connection& cluster, const policy_client& policies,
+                           const policy_table& proposed) {
+  const auto revision = policies.newest_of(proposed.service);
+  const auto current = parse_service_policy(proposed.service, revision.text, "", unknown_keys::ignored);
+  decltype(rpc::traffic_shares::canaries) dropped;
+  if (revision.author == policy_file_author || !current) return dropped;
+  const auto members = cluster.live_members();
+  for (const auto& canary : current->policy.shares.canaries) {
+    const bool is_running = std::ranges::any_of(members, [&](const auto& member) {
+      const auto& registration = member.registration;
+      return registration.version_label == canary.first &&
+             std::ranges::any_of(registration.services,
+                                 [&](const auto& hosted) { return hosted.name == proposed.service; });
+    });
+    if ((is_running || canary.second == 0) && !proposed.policy.shares.canaries.contains(canary.first))
+      dropped.insert(canary);
+  }
+  return dropped;
+}
+
 void require_canaries_kept(const connection& cluster, const policy_client& policies,
                            const std::vector<policy_table>& tables) {
-  const auto members = cluster.live_members();
-  for (const auto& proposed : tables) {
-    const auto revision = policies.newest_of(proposed.service);
-    const auto current = parse_service_policy(proposed.service, revision.text, "", unknown_keys::ignored);
-    if (revision.author == policy_file_author || !current) continue;
-    for (const auto& canary : current->policy.shares.canaries) {
-      const bool is_running = std::ranges::any_of(members, [&](const auto& member) {
-        const auto& registration = member.registration;
-        return registration.version_label == canary.first &&
-               std::ranges::any_of(registration.services,
-                                   [&](const auto& hosted) { return hosted.name == proposed.service; });
-      });
-      if ((is_running || canary.second == 0) && !proposed.policy.shares.canaries.contains(canary.first))
-        throw command_error(
-            exit_failed, proposed.location_of("") + "this policy has no percentage for the canary '" +
-                             canary.first +
-                             "', which would then get a full share of the calls; apply a file that keeps the "
-                             "percentage. If the canary is removed or promoted, first run 'troupe canary " +
-                             proposed.service + " --reset'");
-    }
-  }
+  for (const auto& proposed : tables)
+    if (const auto dropped = find_dropped_canaries(cluster, policies, proposed); !dropped.empty())
+      throw command_error(
+          exit_failed, proposed.location_of("") + "this policy has no percentage for the canary '" +
+                           dropped.begin()->first +
+                           "', which would then get a full share of the calls; apply a file that keeps the "
+                           "percentage. If the canary is removed or promoted, first run 'troupe canary " +
+                           proposed.service + " --reset'");
 }
 
 void show_policy_file(const common_options& common, const policy_arguments& arguments) {
@@ -308,10 +315,23 @@ void roll_back_policy(const common_options& common, const policy_arguments& argu
                                                : std::string("earlier version")) +
                             " that can be restored; see troupe policy history " + service);
   const auto source = "version " + std::to_string(target->version) + " of " + service;
-  const std::vector tables{
-      value_or_throw(parse_service_policy(service, target->text, source, unknown_keys::rejected))};
-  require_canaries_kept(cluster, policies, tables);
-  policies.apply(common, tables);
+  const auto parse = [&](const std::string& text) {
+    return value_or_throw(parse_service_policy(service, text, source, unknown_keys::rejected));
+  };
+  auto restored = parse(target->text);
+  if (const auto kept = find_dropped_canaries(cluster, policies, restored); !kept.empty()) {
+    restored.policy.shares.canaries.insert(kept.begin(), kept.end());
+    restored = parse(format_traffic_policy(service, restored.policy));
+    const auto explanation =
+        "a rollback keeps the percentage of the canary '" + kept.begin()->first +
+        "', which would otherwise get a full share of the calls; to take its calls away, "
+        "run 'troupe canary " +
+        service + " " + kept.begin()->first + " 0'";
+    if (restored.text == policies.newest_of(service).text)
+      throw command_error(exit_failed, "nothing to roll back: " + explanation);
+    print_warning(explanation);
+  }
+  policies.apply(common, {restored});
 }
 
 void set_replica_weight(const common_options& common, const policy_arguments& arguments) {
