@@ -56,7 +56,7 @@ task<> buy(simulation& sim, troupe::client<Order> orders, std::size_t number) {
 }
 
 void rush(simulation& sim) {
-  auto& records = sim.make_fixture<provider_records>(troupe::random_source(sim.random()));
+  auto& records = sim.make_fixture<provider_records>(provider_records{troupe::random_source(sim.random())});
   sim.add("shop", 3, [&records, store = store_of(sim)](troupe::node& node) {
     node.host<flaky_payments>({}, &records);
     host_actors(node, store, 12s);

@@ -21,8 +21,9 @@ bool is_member_up(const member_info& member) { return membership::is_live(member
 
 /// Sends `make_event(true, member)` when `is_up` becomes true for a run of a node, and `make_event(false,
 /// member)` when it no longer is.
-void subscribe(node& observer, const caf::actor& subscriber, std::function<bool(const member_info&)> is_up,
-               std::function<caf::message(bool, const member_info&)> make_event) {
+void subscribe(node& observer, const caf::actor& subscriber,
+               const std::function<bool(const member_info&)>& is_up,
+               const std::function<caf::message(bool, const member_info&)>& make_event) {
   if (!subscriber) throw start_error({code::invalid_argument, "the subscriber's CAF actor handle is null"});
   auto on_changes = [=, up = std::map<node_id, member_info>()](const auto& changes) mutable {
     for (const auto& change : changes) {

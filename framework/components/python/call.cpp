@@ -70,12 +70,13 @@ void call::start(Unsent unsent, call_options options, wakeup_ptr on_response) {
   if (!options.metadata.empty()) (void)std::move(unsent).metadata(std::move(options.metadata));
   if (const auto parent = trace_context::parse(options.traceparent))
     (void)std::move(unsent).parent_trace(*parent);
-  pending_.emplace(std::move(unsent).start([slot = slot_, on_response](auto response) mutable {
-    slot->result = outcome(response);
-    slot->response = std::make_shared<decltype(response)>(std::move(response));
-    slot.reset();
-    on_response->set();
-  }));
+  pending_.emplace(
+      std::move(unsent).start([slot = slot_, on_response = std::move(on_response)](auto response) mutable {
+        slot->result = outcome(response);
+        slot->response = std::make_shared<decltype(response)>(std::move(response));
+        slot.reset();
+        on_response->set();
+      }));
   // NOLINTEND(bugprone-use-after-move)
 }
 

@@ -295,7 +295,7 @@ std::string fill_key(const value_path& path, json_value key, value_builder targe
   const auto type = inner.type().schema;
   if (type.isBool() && (key.string() == "true" || key.string() == "false"))
     return inner.set_bits(key.string() == "true" ? 1 : 0), "";
-  if (!type.isBool() && fill_value(path, key, std::move(inner), context).empty()) return {};
+  if (!type.isBool() && fill_value(path, key, inner, context).empty()) return {};
   return path.text() + " has the key " + quoted_key(key.string()) + ", but its keys must be " +
          (type.isBool() ? R"("true" or "false")" : "integers in the range of " + type_name(type));
 }

@@ -51,8 +51,7 @@ class list_builder {
 class value_builder {
  public:
   /// REQUIRES: `type.is_pointer()`.
-  value_builder(const type_entry& type, capnp::AnyPointer::Builder pointer)
-      : type_(&type), place_(std::move(pointer)) {}
+  value_builder(const type_entry& type, capnp::AnyPointer::Builder pointer) : type_(&type), place_(pointer) {}
 
   const type_entry& type() const { return *type_; }
 
@@ -87,7 +86,7 @@ class value_builder {
   };
   /// A `struct_builder` is a group or an element of a list, which exists already.
   using place = std::variant<data_field, data_element, capnp::AnyPointer::Builder, struct_builder>;
-  value_builder(place where, const type_entry& type) : type_(&type), place_(std::move(where)) {}
+  value_builder(const place& where, const type_entry& type) : type_(&type), place_(where) {}
 
   const type_entry* type_;
   place place_;

@@ -83,8 +83,9 @@ void router_group::set_traffic_policies(std::shared_ptr<const rpc::traffic_polic
 void router_group::explain(const std::string& service, std::optional<method_id> method,
                            std::optional<std::uint64_t> key, const std::string& declared_policy,
                            std::function<void(view_result)> on_result) {
-  runtime::request_all(addresses_, messages::explain{service, method, key, declared_policy},
-                       [on_result](auto views) { on_result(merge_views(std::move(views))); });
+  runtime::request_all(
+      addresses_, messages::explain{service, method, key, declared_policy},
+      [on_result = std::move(on_result)](auto views) { on_result(merge_views(std::move(views))); });
 }
 
 void router_group::find_call(const std::string& name, std::function<void(result<recent_call>)> on_result) {
@@ -96,25 +97,28 @@ void router_group::find_call(const std::string& name, std::function<void(result<
   if (parsed->caller != caller_tag(context_.self))
     return on_result(error{code::not_found, "call " + name + " was not made by node " + context_.name});
   const auto& address = addresses_[router_core::router_of(parsed->call) % addresses_.size()];
-  runtime::request(address, messages::find_call{parsed->call}, [this, name, on_result](auto call) {
-    if (call) return on_result(*std::move(call));
-    on_result(error{code::not_found,
-                    "node " + context_.name + " has no record of call " + name +
-                        "; the call may still be running, or newer calls may have evicted its record. Only "
-                        "slow, retried and failed calls are recorded"});
-  });
+  runtime::request(
+      address, messages::find_call{parsed->call}, [this, name, on_result = std::move(on_result)](auto call) {
+        if (call) return on_result(*std::move(call));
+        on_result(
+            error{code::not_found,
+                  "node " + context_.name + " has no record of call " + name +
+                      "; the call may still be running, or newer calls may have evicted its record. Only "
+                      "slow, retried and failed calls are recorded"});
+      });
 }
 
 void router_group::list_calls(const router_actor::call_selector& selector,
                               std::function<void(std::vector<recent_call>)> on_result) {
-  runtime::request_all(addresses_, messages::list_calls{selector}, [on_result](auto lists) {
-    std::vector<recent_call> calls;
-    for (auto& list : lists) std::ranges::move(list, std::back_inserter(calls));
-    std::ranges::sort(calls, {}, [](const recent_call& call) {
-      return std::pair(call.started + call.elapsed, call.sequence);
-    });
-    on_result(std::move(calls));
-  });
+  runtime::request_all(addresses_, messages::list_calls{selector},
+                       [on_result = std::move(on_result)](auto lists) {
+                         std::vector<recent_call> calls;
+                         for (auto& list : lists) std::ranges::move(list, std::back_inserter(calls));
+                         std::ranges::sort(calls, {}, [](const recent_call& call) {
+                           return std::pair(call.started + call.elapsed, call.sequence);
+                         });
+                         on_result(std::move(calls));
+                       });
 }
 
 void router_group::read_calls(const std::vector<std::uint64_t>& since, std::size_t max_count,
@@ -145,9 +149,10 @@ void router_group::set_policy(const std::string& service, const balancing::polic
           code::invalid_argument,
           "set_policy needs a function that returns a new policy, but the function or its result is null"});
   const std::lock_guard lock(command_mutex_);
-  runtime::request_each(addresses_, std::move(requests), [on_applied](const auto& results) {
-    on_applied(results.front());  // All routers have the same result.
-  });
+  runtime::request_each(addresses_, std::move(requests),
+                        [on_applied = std::move(on_applied)](const auto& results) {
+                          on_applied(results.front());  // All routers have the same result.
+                        });
 }
 
 }  // namespace troupe::router

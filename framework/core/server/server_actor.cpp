@@ -46,7 +46,7 @@ caf::behavior server_actor::make_behavior(caf::event_based_actor& self) {
         ingress_.close("the node is stopping");
       },
       [this](messages::stop_services&, runtime::responder<messages::stop_services> respond) {
-        stop_services([respond] { respond({}); });
+        stop_services([respond = std::move(respond)] { respond({}); });
       },
       [this](messages::stop&) { stop(); },  //
       [this](messages::inspect&) { return inspect(); },

@@ -82,10 +82,11 @@ void server_group::host(const service_spec& spec, std::function<void(result<void
   // All loops learn of the service first, so that they treat its requests alike while it starts.
   std::vector<messages::attach> attachments;
   for (const auto& record : records) attachments.push_back({record});
-  runtime::request_each(addresses_, attachments, [this, records, on_ready](const auto&) {
-    runtime::request(addresses_.front(), messages::host{records.front()},
-                     std::bind_front(&server_group::finish_hosting, this, records, on_ready));
-  });
+  runtime::request_each(
+      addresses_, attachments, [this, records, on_ready = std::move(on_ready)](const auto&) {
+        runtime::request(addresses_.front(), messages::host{records.front()},
+                         std::bind_front(&server_group::finish_hosting, this, records, on_ready));
+      });
 }
 
 bool server_group::reserve_name(const std::string& service) {
@@ -113,22 +114,26 @@ void server_group::finish_hosting(const std::vector<std::shared_ptr<hosted_servi
 
 void server_group::set_methods(const service_spec& spec, std::function<void()> on_applied) {
   if (!on_applied) return send_to_all(messages::set_methods{spec});
-  runtime::request_all(addresses_, messages::set_methods{spec}, [on_applied](const auto&) { on_applied(); });
+  runtime::request_all(addresses_, messages::set_methods{spec},
+                       [on_applied = std::move(on_applied)](const auto&) { on_applied(); });
 }
 
 void server_group::set_fault(const std::string& service, admission::injected_fault fault,
                              std::function<void(result<void>)> on_applied) {
-  runtime::request_all(addresses_, messages::set_fault{service, fault},
-                       [on_applied](const auto& results) { on_applied(results.front()); });
+  runtime::request_all(
+      addresses_, messages::set_fault{service, fault},
+      [on_applied = std::move(on_applied)](const auto& results) { on_applied(results.front()); });
 }
 
 void server_group::find_instances(const std::string& service,
                                   std::function<void(std::vector<runtime::actor_address>)> on_result) {
-  runtime::request_all(addresses_, messages::find_instances{service}, [on_result](const auto& by_loop) {
-    std::vector<runtime::actor_address> instances;
-    for (const auto& part : by_loop) instances.insert(instances.end(), part.begin(), part.end());
-    on_result(std::move(instances));
-  });
+  runtime::request_all(addresses_, messages::find_instances{service},
+                       [on_result = std::move(on_result)](const auto& by_loop) {
+                         std::vector<runtime::actor_address> instances;
+                         for (const auto& part : by_loop)
+                           instances.insert(instances.end(), part.begin(), part.end());
+                         on_result(std::move(instances));
+                       });
 }
 
 void server_group::on_health_changed(std::size_t loop, const std::string& service,
@@ -201,9 +206,10 @@ std::optional<server_group::rate_limit> server_group::configured_rate_limit(cons
 
 void server_group::drain(const std::string& reason, duration timeout,
                          std::function<void(std::size_t)> on_drained) {
-  runtime::request_all(addresses_, messages::drain{reason, timeout}, [on_drained](const auto& unfinished) {
-    on_drained(std::reduce(unfinished.begin(), unfinished.end()));
-  });
+  runtime::request_all(addresses_, messages::drain{reason, timeout},
+                       [on_drained = std::move(on_drained)](const auto& unfinished) {
+                         on_drained(std::reduce(unfinished.begin(), unfinished.end()));
+                       });
 }
 
 void server_group::wind_down(time_point until, const std::shared_ptr<void>& pending) {

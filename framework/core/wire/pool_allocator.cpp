@@ -2,7 +2,7 @@
 
 #include <troupe/detail/pool_allocator.hpp>
 
-// NOLINTNEXTLINE(bugprone-reserved-identifier): it is null unless the program has AddressSanitizer
+// NOLINTNEXTLINE(readability-identifier-naming): it is null unless the program has AddressSanitizer
 extern "C" [[gnu::weak]] void __asan_init();
 
 namespace troupe::detail {

@@ -29,7 +29,7 @@ using troupe::test::eventually;
 class replica_process {
  public:
   /// Appends the process's output to the file `journal`.
-  replica_process(std::string name, std::string seed, const std::string& journal) {
+  replica_process(const std::string& name, const std::string& seed, const std::string& journal) {
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, journal.c_str(), O_WRONLY | O_APPEND | O_CREAT,

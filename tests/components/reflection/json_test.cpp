@@ -306,24 +306,27 @@ TEST_CASE("parameters that omit an actor's numeric key are rejected, but an expl
       nested @3 (seat :Seat);
       defaulted @4 (id :UInt64 = 0 $Troupe.affinityKey);
     })");
-  using examples = std::vector<std::pair<std::string, std::string>>;
-  for (const auto& [method, json] : examples{{"number", R"({"holder": "ann"})"},
-                                             {"number", R"({"id": null})"},
-                                             {"flag", "{}"},
-                                             {"color", "{}"},
-                                             {"nested", "{}"},
-                                             {"nested", R"({"seat": {"row": 1}})"},
-                                             {"nested", R"({"seat": {"id": 1, "seat_id": null}})"}}) {
-    const described::params params(*service.find(method), json);
-    REQUIRE_MESSAGE(!params.outcome, method, json);
+  struct example {
+    std::string method, json;
+  };
+  using examples = std::vector<example>;
+  for (const auto& bad : examples{{"number", R"({"holder": "ann"})"},
+                                  {"number", R"({"id": null})"},
+                                  {"flag", "{}"},
+                                  {"color", "{}"},
+                                  {"nested", "{}"},
+                                  {"nested", R"({"seat": {"row": 1}})"},
+                                  {"nested", R"({"seat": {"id": 1, "seat_id": null}})"}}) {
+    const described::params params(*service.find(bad.method), bad.json);
+    REQUIRE_MESSAGE(!params.outcome, bad.method, bad.json);
     CHECK(params.outcome.error().code == code::invalid_argument);
     CHECK(params.outcome.error().message.find("the actor key is missing") != std::string::npos);
   }
-  for (const auto& [method, json] : examples{{"number", R"({"id": 0})"},
-                                             {"flag", R"({"id": false})"},
-                                             {"color", R"({"id": "red"})"},
-                                             {"nested", R"({"seat": {"id": 0}})"},
-                                             {"nested", R"({"seat": {"seat_id": "0"}})"},
-                                             {"defaulted", "{}"}})
-    CHECK_MESSAGE(described::params(*service.find(method), json).outcome, method, json);
+  for (const auto& good : examples{{"number", R"({"id": 0})"},
+                                   {"flag", R"({"id": false})"},
+                                   {"color", R"({"id": "red"})"},
+                                   {"nested", R"({"seat": {"id": 0}})"},
+                                   {"nested", R"({"seat": {"seat_id": "0"}})"},
+                                   {"defaulted", "{}"}})
+    CHECK_MESSAGE(described::params(*service.find(good.method), good.json).outcome, good.method, good.json);
 }

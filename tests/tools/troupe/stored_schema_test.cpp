@@ -239,7 +239,8 @@ TEST_CASE("idl check fails for a lower or new retention, also after a rollback, 
                                                         {"maxItems = 10", "maxItems = 10, maxBytes = 1000"},
                                                         {"", R"(maxAge = "365d")"}}) {
     const auto keeping = release_with_retention(higher), deleting = release_with_retention(lower);
-    CAPTURE(lower);
+    const auto& retention = lower;
+    CAPTURE(retention);
     CHECK(!passes_check(changes_between(keeping, deleting).value()));
     CHECK(passes_check(changes_between(deleting, keeping).value()));
     reflection::schema_history history;

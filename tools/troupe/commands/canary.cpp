@@ -30,7 +30,7 @@ void show_canaries(const common_options& common, const connection& cluster, cons
   // A replica reports the percentages of its own policy file, so prefer those whose file the callers use.
   auto replicas = cluster.members_serving(service);
   const auto file = policy_file_for_callers(cluster.replicas(), service);
-  std::ranges::stable_partition(replicas, [&](const membership::member& member) {
+  std::stable_partition(replicas.begin(), replicas.end(), [&](const membership::member& member) {
     return std::ranges::find(member.registration.services, service, &membership::service_entry::name)
                ->config == file;
   });

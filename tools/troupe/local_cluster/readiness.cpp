@@ -116,7 +116,8 @@ class readiness_poller {
     if (running_.empty()) return {};
     // If possible, query a node that is not awaited. A new node receives calls only once its peers see it as
     // ready, so their view matters more than its own.
-    std::ranges::stable_partition(running_, [&](const auto& node) { return !is_awaited(node); });
+    std::stable_partition(running_.begin(), running_.end(),
+                          [&](const auto& node) { return !is_awaited(node); });
     if (!observer_) {
       auto connected =
           observe(cluster_.name(), {running_.front().address}, {cluster_.keyring(), cluster_.certificate()});

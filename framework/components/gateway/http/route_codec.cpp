@@ -237,7 +237,9 @@ result<void> bind_query(const method_route& route, std::string_view target,
                         std::vector<bound_parameter>& bound) {
   auto query = http::parse_query(target);
   if (!query) return query.error();
-  for (auto& [name, value] : *query) {
+  for (auto& parameter : *query) {
+    const auto& name = parameter.first;
+    auto& value = parameter.second;
     const auto refuse = [&](const std::string& problem) {
       return error{code::invalid_argument, "the query parameter " + json_string(name) + " " + problem};
     };

@@ -238,7 +238,7 @@ class message_decoder {
   void read_value(const value_type& type, record_span records, value_builder target, const value_path& path) {
     if (wire_type_of(type) != wire_type::delimited) {
       auto input = payload_of(records.back());
-      return read_scalar(type, input, std::move(target), path);
+      return read_scalar(type, input, target, path);
     }
     if (type.named != nullptr && type.named->has_struct_fields()) {
       if (!path.index) reserve_structs(*type.named, 1, path);  // `read_list` has counted its elements.
@@ -247,7 +247,7 @@ class message_decoder {
     if (type.named != nullptr) {  // a list wrapper, a map wrapper or Void
       const nesting_guard guard(depth_);
       const auto elements = index_records(*type.named, records, path);
-      if (!type.source.isVoid()) read_repeated(type.named->fields.front(), elements, std::move(target), path);
+      if (!type.source.isVoid()) read_repeated(type.named->fields.front(), elements, target, path);
       return;
     }
     const auto bytes = payload_of(records.back());
@@ -258,8 +258,7 @@ class message_decoder {
   /// Reads a list or a map. A map keeps entries that have the same key, because only the last one counts.
   void read_repeated(const proto_field& field, record_span records, value_builder target,
                      const value_path& path) {
-    read_list(field.type, records, field.map_entry != nullptr ? target.init_only_field() : std::move(target),
-              path);
+    read_list(field.type, records, field.map_entry != nullptr ? target.init_only_field() : target, path);
   }
 
   void read_list(const value_type& element, record_span records, value_builder target,

@@ -112,8 +112,8 @@ void subsetting::tick(time_point now, actions& out) {
 }
 
 void subsetting::deactivate_unused(time_point now) {
-  for (service_ref ref = 0; ref < services_.size(); ++ref) {
-    service_state& service = services_[ref];
+  for (const auto& entry : services_) {
+    service_state& service = *entry;
     if (!service.is_in_use) continue;
     if (service.calls_in_flight > 0 || service.open_streams > 0) service.last_used = now;
     service.is_in_use = now < service.last_used + unused_lifetime;

@@ -267,6 +267,7 @@ class published_service : public Service {
 
  protected:
   template <class Results, class... Arguments>
+  // NOLINTNEXTLINE(readability-identifier-naming): the suffix keeps the name apart from those of handlers
   task<typename Results::type> pass_to_actor_(context& ctx, Arguments... arguments) {
     using result_type = typename Results::type;
     const auto actor = actor_or_reject(ctx, *publication_, watch_);
@@ -321,6 +322,7 @@ class proxy_actor final : public caf::event_based_actor {
   template <class Results, class T>
   void respond_with(call<T>&& outgoing) {
     if (target_ != node_id()) (void)std::move(outgoing).to_node(target_);
+    // NOLINTNEXTLINE(bugprone-use-after-move): the setter changes the call in place
     std::move(outgoing).then([pending = defer_response()](troupe::response<T> reply) {
       reply.succeeded() ? pending->succeed(Results::to_message(reply)) : pending->fail(reply.error());
     });

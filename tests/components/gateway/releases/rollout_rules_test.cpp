@@ -30,7 +30,8 @@ TEST_CASE(
     sim.drain(old_node);
     sim.check(becomes_ready(shop, new_node, 10s), "a deliberate break is possible");
     sim.check(shop.charge_json(20).right == 20, "the gateway converts for the new version");
-    sim.check(shop.reports_of(0) + shop.reports_of(new_node) == "", "nothing is reported afterwards");
+    sim.check(shop.reports_of(0).empty() && shop.reports_of(new_node).empty(),
+              "nothing is reported afterwards");
   });
 }
 
