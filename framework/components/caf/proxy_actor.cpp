@@ -108,7 +108,10 @@ caf::behavior proxy_actor::make_behavior() {
         std::vector<caf::actor> handles;
         for (const auto& instance : found.instances) handles.push_back(runtime::handle_of(instance));
         // A supervised actor takes its service with it.
-        if (found.source && !found.source->is_supervised()) handles.push_back(found.source->actor());
+        if (found.source && !found.source->is_supervised()) {
+          handles.push_back(found.source->latest_actor());
+          if (!handles.back()) return quit();  // The node has stopped.
+        }
         for (const auto& handle : handles) {
           if (!handle) return quit(crash_of(found.service, "it has already exited"));
           caf_adapter::monitor(*this, handle);

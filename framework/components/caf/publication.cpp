@@ -79,6 +79,11 @@ caf::actor publication::actor() const {
   return is_alive(actor_) ? actor_ : nullptr;
 }
 
+caf::actor publication::latest_actor() const {
+  const std::lock_guard lock(mutex_);
+  return actor_;
+}
+
 bool publication::try_set_actor(const caf::actor& actor) {
   caf::actor previous;
   {

@@ -26,6 +26,8 @@ class publication : public std::enable_shared_from_this<publication> {
   bool is_supervised() const { return spawn_ != nullptr; }
   /// Returns null if the actor has exited.
   caf::actor actor() const;
+  /// Also returns an actor that has exited, whose monitors still learn the reason. Null after `release`.
+  caf::actor latest_actor() const;
   /// Returns false, and does nothing, if the previous actor is still alive.
   bool try_set_actor(const caf::actor& actor);
   /// Spawns an actor unless one is alive. REQUIRES: `is_supervised()`.

@@ -298,6 +298,10 @@ TEST_CASE_FIXTURE(bank_cluster,
         handle);  // It has lived on without a reference.
   CHECK(stub.copy({}).result().wait().error().code == code::unavailable);
   CHECK_FALSE(await_down(self));
+
+  // A handle that starts after the exit does not mistake it for a crash.
+  self->monitor(troupe::hosted_actor<bank::Ledger>(node));
+  CHECK_FALSE(await_down(self));
 }
 
 TEST_CASE_FIXTURE(bank_cluster,
