@@ -47,8 +47,9 @@ def build_programs():
 
     shutil.copytree(GO_LIBRARIES / "src" / GRPC, DIRECTORY / "src" / GRPC, dirs_exist_ok=True)
     shutil.copytree(download_source() / "interop", PROTO.parents[1], dirs_exist_ok=True)
-    # The generated code in the source package may need another version of Go's protobuf library than Debian's.
-    if not (GO_LIBRARIES / "src/google.golang.org/protobuf").is_dir():
+    # The generated code in the source package needs version 1.4 of Go's protobuf library, but Debian 12 prefers 1.3.
+    library = (GO_LIBRARIES / "src/github.com/golang/protobuf/proto").glob("*.go")
+    if not any("ProtoPackageIsVersion4" in source.read_text() for source in library):
         go_build("github.com/golang/protobuf/protoc-gen-go")
         subprocess.run(["protoc", f"--plugin={DIRECTORY}/bin/protoc-gen-go", "--go_out=paths=source_relative:.",
                         PROTO.name], cwd=PROTO.parent, check=True)
