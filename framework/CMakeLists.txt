@@ -60,7 +60,7 @@ function(troupe_add_builtin_service target schema)
   add_custom_command(
     OUTPUT ${outputs}
     COMMAND "${CAPNP_EXECUTABLE}" compile "-o${plugin}:${scratch}"
-      "--src-prefix=${idl_root}" -I "${idl_root}" "${idl_root}/troupe/${schema}.capnp"
+      "--src-prefix=${idl_root}" -I "${idl_root}" -I "${CAPNP_INCLUDE_DIRECTORY}" "${idl_root}/troupe/${schema}.capnp"
     COMMAND "${CMAKE_COMMAND}" -E copy_if_different ${written} "${generated_root}/troupe"
     DEPENDS capnpc-troupe "${idl_root}/troupe/${schema}.capnp" "${idl_root}/troupe/annotations.capnp"
     COMMENT "Generating ${schema}.troupe.hpp"

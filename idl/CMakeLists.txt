@@ -22,7 +22,8 @@ add_custom_command(
   OUTPUT ${generated_sources} ${generated_headers}
   COMMAND "${CAPNP_EXECUTABLE}" compile
     "-o${CAPNPC_CXX_EXECUTABLE}:${generated_root}"
-    "--src-prefix=${CMAKE_CURRENT_SOURCE_DIR}" -I "${CMAKE_CURRENT_SOURCE_DIR}" ${schema_files}
+    "--src-prefix=${CMAKE_CURRENT_SOURCE_DIR}" -I "${CMAKE_CURRENT_SOURCE_DIR}" -I "${CAPNP_INCLUDE_DIRECTORY}"
+    ${schema_files}
   DEPENDS ${schema_files}
   COMMENT "Compiling the schemas in idl/troupe"
   VERBATIM)

@@ -33,7 +33,8 @@ add_dependencies(troupe_test_values_random capnpc-troupe)
 set(libraries troupe_wire_values troupe_base CapnProto::capnp CapnProto::kj fmt::fmt)
 list(TRANSFORM libraries REPLACE ".+" "'$<TARGET_FILE:\\0>'")
 list(JOIN libraries " " libraries)
+set(imports "-I '${PROJECT_SOURCE_DIR}/idl' -I '${CAPNP_INCLUDE_DIRECTORY}'")
 target_compile_definitions(troupe_test_values_random PRIVATE
-  "GENERATE_COMMAND=\"'${CAPNP_EXECUTABLE}' compile -I '${PROJECT_SOURCE_DIR}/idl' '-o$<TARGET_FILE:capnpc-troupe>'\""
+  "GENERATE_COMMAND=\"'${CAPNP_EXECUTABLE}' compile ${imports} '-o$<TARGET_FILE:capnpc-troupe>'\""
   "COMPILE_COMMAND=\"'${CMAKE_CXX_COMPILER}' '@${options}' ${CMAKE_CXX_FLAGS}\""
   "LINK_ARGUMENTS=\"${libraries}\"")

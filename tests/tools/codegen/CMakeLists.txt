@@ -9,6 +9,7 @@ add_dependencies(troupe_test_codegen capnpc-troupe)
 target_compile_definitions(troupe_test_codegen PRIVATE
   TEST_DATA_DIR="${CMAKE_CURRENT_SOURCE_DIR}/data"
   TROUPE_IDL_DIR="${PROJECT_SOURCE_DIR}/idl"
+  CAPNP_INCLUDE_DIRECTORY="${CAPNP_INCLUDE_DIRECTORY}"
   CAPNPC_TROUPE_PATH="$<TARGET_FILE:capnpc-troupe>")
 
 if(TARGET import-proto)

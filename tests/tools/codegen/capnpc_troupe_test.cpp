@@ -65,7 +65,8 @@ compile_result compile(const output_directory& scratch, const fs::path& director
   fs::create_directories(scratch.out());
   const auto log = scratch.path() / "errors";
   const auto command = "cd '" + directory.string() +
-                       "' && capnp compile -I '" TROUPE_IDL_DIR "' -o'" CAPNPC_TROUPE_PATH "':'" +
+                       "' && capnp compile -I '" TROUPE_IDL_DIR "' -I '" CAPNP_INCLUDE_DIRECTORY
+                       "' -o'" CAPNPC_TROUPE_PATH "':'" +
                        scratch.out().string() + "' " + std::string(schemas) + " 2> '" + log.string() + "'";
   compile_result compiled;
   compiled.exit_code = exit_code_of(std::system(command.c_str()));

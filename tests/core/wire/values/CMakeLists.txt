@@ -33,7 +33,8 @@ set(compiler "${CMAKE_CXX_COMPILER}" "@${options}")
 set(inputs "${CMAKE_CURRENT_SOURCE_DIR}/compiler")
 function(add_compiler_test name)
   add_test(NAME values_${name} COMMAND ${ARGN} WORKING_DIRECTORY "${inputs}")
-  troupe_configure_test(values_${name} NEEDS troupe_test_value_schemas)
+  troupe_configure_test(values_${name} NEEDS troupe_test_value_schemas
+    ENVIRONMENT "CAPNP_INCLUDE_DIRECTORY=${CAPNP_INCLUDE_DIRECTORY}")
 endfunction()
 
 add_compiler_test(import_cycle "${inputs}/check_import_cycle.sh" "$<TARGET_FILE:capnpc-troupe>" ${compiler})

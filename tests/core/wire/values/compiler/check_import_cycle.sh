@@ -6,6 +6,6 @@ set -eu
 out=$(mktemp -d)
 trap 'rm -r "$out"' EXIT
 cd "$(dirname "$0")"
-capnp compile "-o$1:$out" hen.capnp egg.capnp
+capnp compile -I "$CAPNP_INCLUDE_DIRECTORY" "-o$1:$out" hen.capnp egg.capnp
 "${@:2}" -E -o /dev/null -include "$out/hen.troupe.hpp" -x c++ /dev/null 2>&1 | grep -m1 'error' |
   grep "egg.capnp and hen.capnp use each other's types; move the shared types to a third file"

@@ -20,7 +20,7 @@ cat >stored.cpp <<'END'
 static_assert(sizeof(troupe::topic<Order>) > 0);
 END
 
-generate() { capnp compile -I . -I "$TROUPE_SOURCE_DIR/idl" "-o$generator" "$@"; }
+generate() { capnp compile -I . -I "$TROUPE_SOURCE_DIR/idl" -I "$CAPNP_INCLUDE_DIRECTORY" "-o$generator" "$@"; }
 generate order.capnp google/protobuf/timestamp.capnp
 generate cart.capnp 2>&1 | grep 'cart.capnp: import "/order.capnp": .* commit the schema'
 [ "$("${compiler[@]}" -I . -fsyntax-only stored.cpp 2>&1 | grep -c 'error: static.assert.*commit the schema')" = 1 ]
