@@ -47,7 +47,7 @@ class lost_update_inventory final : public shop::InventoryService {
 template <class Inventory>
 void check_stock(testing::simulation& sim) {
   start_shop<shop::cart_service, Inventory>(sim);
-  const auto bought = run_shoppers(sim, 3, 10);
+  const auto bought = run_shoppers(sim, 15, 2);
   const auto remaining = sim.client<shop::Inventory>().stock("tea").result().wait();
   sim.check(remaining.value() + bought == 10'000, "every item is either sold or in stock");
 }
