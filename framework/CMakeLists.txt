@@ -22,16 +22,18 @@ troupe_optimize_lightly(troupe_base_os troupe_net_security troupe_membership tro
   troupe_node_config troupe_node_logging troupe_virtual_actors_hosting troupe_virtual_actors_storage troupe_monitoring
   troupe_dashboard_core troupe_traffic_policy troupe_wire_schemas troupe_node_versions troupe_gateway_config)
 
-# Most of a module's compile time is spent on headers. The modules that see a whole node also share the node's headers.
+# Most of a module's compile time is spent on headers. The modules that make up a node, or use one, share its headers.
+# A module must still include what it uses, which the builds without a precompiled header check.
 if(CMAKE_UNITY_BUILD)
   set(headers <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h> <spdlog/logger.h> <algorithm> <charconv> <deque>
     <filesystem> <fstream> <future> <list> <map> <optional> <random> <ranges> <set> <span> <unordered_set> <variant>)
   troupe_add_precompiled(troupe_dependency_headers HEADERS ${headers} LINKS CapnProto::capnp spdlog::spdlog)
   troupe_add_precompiled(troupe_node_headers
-    HEADERS ${headers} <troupe/troupe.hpp> core/node/admin/managed_node.hpp LINKS troupe_node_config troupe_api)
-  set(upper_modules node_admin node virtual_actors_records virtual_actors_instance virtual_actors_ownership
-    virtual_actors_transaction virtual_actors_activation virtual_actors_hosting reflection http_port monitoring gateway
-    dashboard testing)
+    HEADERS ${headers} <troupe/troupe.hpp> core/node/admin/managed_node.hpp
+    LINKS troupe_base troupe_idl spdlog::spdlog)
+  set(upper_modules router membership server api node_config node_admin node
+    virtual_actors_records virtual_actors_instance virtual_actors_ownership virtual_actors_transaction
+    virtual_actors_activation virtual_actors_hosting reflection http_port monitoring gateway dashboard caf testing)
   list(TRANSFORM upper_modules PREPEND troupe_)
   get_directory_property(lower_modules TROUPE_ALL_MODULES)
   list(REMOVE_ITEM lower_modules ${upper_modules})

@@ -33,7 +33,8 @@ set(common_headers <doctest/doctest.h> <algorithm> <chrono> <cmath> <filesystem>
 troupe_add_precompiled(troupe_module_test_headers
   HEADERS ${common_headers} LINKS troupe_doctest CapnProto::capnp spdlog::spdlog)
 troupe_add_precompiled(troupe_component_test_headers
-  HEADERS ${common_headers} <troupe/testing/simulation.hpp> <troupe/troupe.hpp>
+  HEADERS ${common_headers} <troupe/admin.troupe.hpp> <troupe/testing/simulation.hpp> <troupe/troupe.hpp>
+    <node/admin/managed_node.hpp>
   LINKS troupe_doctest troupe_static_troupe)
 troupe_skip_optimization(troupe_module_test_headers troupe_component_test_headers)
 
