@@ -10,7 +10,7 @@ using namespace troupe::test;
 namespace {
 
 // Checks that the simulator finds a reproducible failure in `buggy` whose message ends in `expected_failure`,
-// and that `correct` passes with the same random seeds. Returns the failing result.
+// and that `correct` passes with the same random seeds and 20 more. Returns the failing result.
 testing::simulation_result find_and_replay(const testing::simulation::test& buggy,
                                            const testing::simulation::test& correct,
                                            const std::string& expected_failure) {
@@ -21,7 +21,7 @@ testing::simulation_result find_and_replay(const testing::simulation::test& bugg
   CHECK(replayed.run.failure == found.run.failure);
   CHECK(replayed.run.steps == found.run.steps);
   CHECK((replayed.run.trace == found.run.trace));
-  CHECK(testing::simulate(found.seeds_run, correct));
+  CHECK(testing::simulate(found.seeds_run + 20, correct));
   return found;
 }
 
