@@ -154,8 +154,7 @@ void local_replicas::set_policy_files(policy_manager::texts_by_service texts) {
 
 void local_replicas::update(record& replica) {
   if (follow_versions(replica)) node_.server().set_methods(replica.methods);
-  // A change of one member updates all of its services, and `publish` visits all of them again.
-  if (!is_published(replica)) publish();
+  publish();
 }
 
 bool local_replicas::follow_versions(record& replica) {
@@ -257,28 +256,16 @@ std::string local_replicas::policy_file_of(const std::string& service) const {
   return found != policy_files_.end() ? found->second : "";
 }
 
-std::optional<membership::service_entry> local_replicas::advertised_entry(const record& replica) const {
-  if (replica.interface == nullptr || !replica.has_started) return std::nullopt;
-  auto entry = replica.entry;
-  const auto health = node_.health.get(entry.name);
-  entry.stuck = health.stuck;
-  entry.readiness = has_joined_ || is_admin_service(entry.name) ? health.status.state : ready_state::starting;
-  return entry;
-}
-
 std::vector<membership::service_entry> local_replicas::advertised_services() const {
   std::vector<membership::service_entry> entries;
-  for (const auto& [name, replica] : records_)
-    if (auto entry = advertised_entry(replica)) entries.push_back(*std::move(entry));
+  for (const auto& [name, replica] : records_) {
+    if (replica.interface == nullptr || !replica.has_started) continue;
+    const auto health = node_.health.get(name);
+    auto& entry = entries.emplace_back(replica.entry);
+    entry.stuck = health.stuck;
+    entry.readiness = has_joined_ || is_admin_service(name) ? health.status.state : ready_state::starting;
+  }
   return entries;
-}
-
-bool local_replicas::is_published(const record& replica) const {
-  auto entry = advertised_entry(replica);
-  if (!entry) return false;
-  entry->config = policy_file_of(entry->name);
-  const auto found = std::ranges::lower_bound(published_, entry->name, {}, &membership::service_entry::name);
-  return found != published_.end() && *found == *entry;
 }
 
 result<void> local_replicas::check_registration_size(std::vector<membership::service_entry> services) const {

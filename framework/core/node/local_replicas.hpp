@@ -9,7 +9,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -87,11 +86,7 @@ class local_replicas {
   void update(record& replica);
   versions::version_id version_of(const record& replica) const;
   std::string policy_file_of(const std::string& service) const;
-  /// Returns the entry with its health, but without its policy file. Returns nothing if it is not advertised.
-  std::optional<membership::service_entry> advertised_entry(const record& replica) const;
   std::vector<membership::service_entry> advertised_services() const;
-  /// Returns true if gossip already has the current entry of `replica`.
-  bool is_published(const record& replica) const;
   /// Fails with `resource_exhausted` if `services` are too large for the registration that this node gossips.
   result<void> check_registration_size(std::vector<membership::service_entry> services) const;
   void publish();
@@ -101,7 +96,7 @@ class local_replicas {
   mutable std::mutex mutex_;
   std::map<std::string, record, std::less<>> records_;
   policy_manager::texts_by_service policy_files_;
-  std::vector<membership::service_entry> published_;  // sorted by name
+  std::vector<membership::service_entry> published_;
   bool has_joined_;
 };
 
