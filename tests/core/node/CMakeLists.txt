@@ -9,6 +9,7 @@ troupe_add_test(node
     policy_authority_test.cpp
     process_test.cpp
     protocol_test.cpp
+    replica_table_test.cpp
     run_test.cpp
     encryption_test.cpp
     trust_test.cpp

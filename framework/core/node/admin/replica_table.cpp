@@ -11,14 +11,16 @@ std::set<std::string> replica_table::update(const std::vector<membership::member
   const std::lock_guard lock(mutex_);
   std::set<std::string> changed;
   for (const auto& member : members) {
+    std::map<std::string, versions::replica> previous;
     for (auto& [service, replicas] : services_)
-      if (replicas.erase(member.id.node) > 0) changed.insert(service);
-    if (!membership::is_live(member.state)) continue;
+      if (auto found = replicas.extract(member.id.node)) previous.emplace(service, std::move(found.mapped()));
     for (const auto& entry : member.registration.services) {
-      if (is_admin_service(entry.name)) continue;
-      services_[entry.name][member.id.node] = versions::replica_of(member, entry);
-      changed.insert(entry.name);
+      if (!membership::is_live(member.state) || is_admin_service(entry.name)) continue;
+      const auto& latest = services_[entry.name][member.id.node] = versions::replica_of(member, entry);
+      if (const auto old = previous.extract(entry.name); !old || old.mapped() != latest)
+        changed.insert(entry.name);
     }
+    for (const auto& removed : previous) changed.insert(removed.first);
   }
   std::erase_if(services_, [](const auto& entry) { return entry.second.empty(); });
   return changed;

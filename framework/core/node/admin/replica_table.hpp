@@ -21,8 +21,8 @@ class replica_table {
   /// Called on the node's first event loop. It may use the table.
   using listener = std::function<void()>;
 
-  /// Applies a batch of membership changes. Returns the services of those members, before and after. Pass
-  /// them to `notify`.
+  /// Applies a batch of membership changes. Returns the services of which a replica was added, changed or
+  /// removed. Pass them to `notify`.
   std::set<std::string> update(const std::vector<membership::member>& members);
   /// Sets the canaries and weights that callers use, and notifies the services for which they have changed.
   void set_shares(shares_by_service shares);

@@ -35,6 +35,8 @@ struct replica {
   std::uint64_t serving_since = 0;
   ready_state readiness = ready_state::ready;
   bool is_draining = false, is_suspected = false, is_stuck = false;
+
+  friend bool operator==(const replica&, const replica&) = default;
 };
 replica replica_of(const membership::member& host, const membership::service_entry& service);
 
