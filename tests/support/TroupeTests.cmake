@@ -36,7 +36,19 @@ troupe_add_precompiled(troupe_component_test_headers
   HEADERS ${common_headers} <troupe/admin.troupe.hpp> <troupe/testing/simulation.hpp> <troupe/troupe.hpp>
     <node/admin/managed_node.hpp>
   LINKS troupe_doctest troupe_static_troupe)
-troupe_skip_optimization(troupe_module_test_headers troupe_component_test_headers)
+# A third is for the tests' libraries and servers, which cannot include doctest without linking its implementation.
+troupe_add_precompiled(troupe_test_helper_headers
+  HEADERS <capnp/capability.h> <capnp/dynamic.h> <troupe/troupe.hpp> <troupe/detail/api/generated.hpp>
+  LINKS troupe_static_troupe)
+troupe_skip_optimization(troupe_module_test_headers troupe_component_test_headers troupe_test_helper_headers)
+
+# troupe_build_as_test_helper(<target>...)
+#
+# Compiles libraries and programs that link the static core without optimization, and with a precompiled header.
+function(troupe_build_as_test_helper)
+  troupe_skip_optimization(${ARGN})
+  troupe_use_precompiled(troupe_test_helper_headers ${ARGN})
+endfunction()
 
 # troupe_add_test(<name> SOURCES <file>... [LINKS <target>...] [LABEL <label>] [SECONDS <limit>] [SERIAL] [OPTIMIZED]
 #                 [LOOPS] [SUITES <suite>...])

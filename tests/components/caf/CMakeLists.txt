@@ -7,7 +7,7 @@ troupe_add_test(caf SOURCES caf_test.cpp typed_actors_test.cpp LOOPS
 troupe_add_idl(troupe_test_caf caf.capnp)
 
 troupe_add_tool(troupe_caf_replica SOURCES replica.cpp LINKS troupe_test_ledger troupe_static_caf)
-troupe_skip_optimization(troupe_caf_replica)
+troupe_build_as_test_helper(troupe_caf_replica troupe_test_ledger)
 troupe_add_test(caf_failover SOURCES failover_test.cpp LINKS troupe_test_ledger troupe_static_caf)
 add_dependencies(troupe_test_caf_failover troupe_caf_replica)
 target_compile_definitions(troupe_test_caf_failover PRIVATE REPLICA_PATH="$<TARGET_FILE:troupe_caf_replica>")

@@ -6,7 +6,7 @@ target_link_libraries(troupe_test_random_schema PUBLIC troupe_reflection PRIVATE
 target_include_directories(troupe_test_random_schema PUBLIC "${PROJECT_SOURCE_DIR}/tests")
 target_compile_definitions(troupe_test_random_schema PRIVATE
   TROUPE_IDL_DIR="${PROJECT_SOURCE_DIR}/idl" CAPNP_INCLUDE_DIRECTORY="${CAPNP_INCLUDE_DIRECTORY}")
-troupe_skip_optimization(troupe_test_random_schema)
+troupe_build_as_test_helper(troupe_test_random_schema)
 troupe_set_warnings(troupe_test_random_schema)
 
 troupe_add_test(reflection

@@ -2,7 +2,7 @@ add_library(troupe_tested_shop STATIC)
 troupe_add_idl(troupe_tested_shop "${PROJECT_SOURCE_DIR}/examples/shop/shop.capnp")
 target_include_directories(troupe_tested_shop PUBLIC "${PROJECT_SOURCE_DIR}/examples")
 target_link_libraries(troupe_tested_shop PUBLIC troupe_test_schemas troupe_static_testing)
-troupe_skip_optimization(troupe_tested_shop)
+troupe_build_as_test_helper(troupe_tested_shop)
 
 troupe_add_test(testing
   SOURCES

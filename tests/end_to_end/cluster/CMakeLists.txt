@@ -31,5 +31,5 @@ add_dependencies(troupe_test_cluster troupe_command bank_branch
 troupe_add_tool(troupe_scripted_server SOURCES scripted_server.cpp LINKS idl_check)
 troupe_add_tool(troupe_greeter_with_gateway SOURCES ../../../examples/hello/greeter.cpp LINKS troupe_static_gateway)
 troupe_add_idl(troupe_greeter_with_gateway ../../../examples/hello/hello.capnp)
-troupe_skip_optimization(troupe_scripted_server troupe_greeter_with_gateway)
+troupe_build_as_test_helper(troupe_scripted_server troupe_greeter_with_gateway)
 add_dependencies(troupe_test_cluster troupe_scripted_server troupe_greeter_with_gateway)
