@@ -138,22 +138,26 @@ void local_replicas::refresh(const std::string& service) {
 void local_replicas::on_joined() {
   const std::lock_guard lock(mutex_);
   has_joined_ = true;
-  // No service may be announced as ready before its own gate has been checked.
-  for (auto& [name, replica] : records_)
-    if (follow_versions(replica)) node_.server().set_methods(replica.methods);
-  publish();
+  update_all();
 }
 
 void local_replicas::set_policy_files(policy_manager::texts_by_service texts) {
   const std::lock_guard lock(mutex_);
   policy_files_ = std::move(texts);
-  publish();
+  update_all();  // The policy file is part of a replica's version.
 }
 
 // --- Other versions ------------------------------------------------------------------------------------
 
 void local_replicas::update(record& replica) {
   if (follow_versions(replica)) node_.server().set_methods(replica.methods);
+  publish();
+}
+
+void local_replicas::update_all() {
+  // No service may be announced as ready before its own gate has been checked.
+  for (auto& [name, replica] : records_)
+    if (follow_versions(replica)) node_.server().set_methods(replica.methods);
   publish();
 }
 

@@ -84,6 +84,7 @@ class local_replicas {
   std::uint64_t add_older_rules(record& replica, const ordered_versions& ordered);
   /// Calls `follow_versions`, and informs the server and gossip.
   void update(record& replica);
+  void update_all();
   versions::version_id version_of(const record& replica) const;
   std::string policy_file_of(const std::string& service) const;
   std::vector<membership::service_entry> advertised_services() const;

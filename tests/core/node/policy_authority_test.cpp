@@ -1,4 +1,5 @@
-// Tests who can change a traffic policy in a cluster with certificates, and that policies survive a restart.
+// Tests who can change a traffic policy in a cluster with certificates, and how restarts and reloads
+// affect policies.
 #include <fstream>
 
 #include "core/node/test_pki.hpp"
@@ -92,6 +93,30 @@ TEST_CASE_FIXTURE(certified_cluster, "a saved traffic policy survives a restart 
   }
   std::ofstream(state.path() / "a/lab.policies", std::ios::app) << "damage";
   CHECK_THROWS_AS(node{options_of("a")}, start_error);
+}
+
+TEST_CASE("a replica gets its age once a policy file that was too large to announce no longer names it") {
+  const auto policies_from = [](int first) {
+    std::string text;
+    for (int service = first; service < 5; ++service)
+      for (int method = 0; method < 100; ++method)
+        text += fmt::format("[service.\"lab.Aide.{}\".method.{:m>110}]\ntimeout = \"1s\"\n", service, method);
+    return text;
+  };
+  const scratch_directory directory;
+  auto options = lab::options_of("server");
+  options.traffic_policy = directory.write("policy.toml", policies_from(0)).string();
+  node server(options);
+  for (int service = 4; service >= 0; --service)
+    server.host<lab::aide>({.name = fmt::format("lab.Aide.{}", service)}, server.name());
+  const auto serving_since = [&] {
+    const auto versions = inside(server).replicas.versions_of("lab.Aide.0");
+    return versions.empty() ? std::nullopt : std::optional(versions.front().serving_since);
+  };
+  REQUIRE(eventually([&] { return serving_since() == 0U; }));
+
+  directory.write("policy.toml", policies_from(1));
+  CHECK(eventually([&] { return serving_since() > 0U; }));
 }
 
 }  // namespace policy_authority_test
