@@ -46,6 +46,11 @@ std::string first_that_matters(const std::vector<reflection::misread>& misreads,
   return "";
 }
 
+std::string policy_of(const std::string& service, const policy_manager::texts_by_service& policy_files) {
+  const auto found = policy_files.find(service);
+  return found != policy_files.end() ? found->second : "";
+}
+
 }  // namespace
 
 // --- Hosting -------------------------------------------------------------------------------------------
@@ -66,10 +71,11 @@ result<local_replicas::record> local_replicas::make_record(const std::string& se
     if (interface.loaded != nullptr || interface.schema != nullptr)
       entry.schema_digest = reflection::schema_digest(schema_of(interface));
   }
-  auto entries = advertised_services();
+  auto entries = hosted_services();
   std::erase_if(entries, [&](const auto& other) { return other.name == service; });
   entries.push_back(entry);
-  if (const auto status = check_registration_size(std::move(entries)); !status) return status.error();
+  if (const auto status = check_registration_size(std::move(entries), policy_files_); !status)
+    return error{status.error().code, "cannot host " + service + ": " + status.error().message};
   return record{.interface = &interface,
                 .entry = std::move(entry),
                 .own_rules = *std::move(rules),
@@ -141,10 +147,12 @@ void local_replicas::on_joined() {
   update_all();
 }
 
-void local_replicas::set_policy_files(policy_manager::texts_by_service texts) {
+result<void> local_replicas::set_policy_files(const policy_manager::texts_by_service& texts) {
   const std::lock_guard lock(mutex_);
-  policy_files_ = std::move(texts);
+  if (auto status = check_registration_size(hosted_services(), texts); !status) return status;
+  policy_files_ = texts;
   update_all();  // The policy file is part of a replica's version.
+  return {};
 }
 
 // --- Other versions ------------------------------------------------------------------------------------
@@ -252,12 +260,15 @@ std::uint64_t local_replicas::add_older_rules(record& replica, const ordered_ver
 
 versions::version_id local_replicas::version_of(const record& replica) const {
   const auto& entry = replica.entry;
-  return {entry.schema_digest, entry.access_rules, policy_file_of(entry.name), node_.options.version_label};
+  return {entry.schema_digest, entry.access_rules, policy_of(entry.name, policy_files_),
+          node_.options.version_label};
 }
 
-std::string local_replicas::policy_file_of(const std::string& service) const {
-  const auto found = policy_files_.find(service);
-  return found != policy_files_.end() ? found->second : "";
+std::vector<membership::service_entry> local_replicas::hosted_services() const {
+  std::vector<membership::service_entry> entries;
+  for (const auto& [name, replica] : records_)
+    if (replica.interface != nullptr) entries.push_back(replica.entry);
+  return entries;
 }
 
 std::vector<membership::service_entry> local_replicas::advertised_services() const {
@@ -266,35 +277,35 @@ std::vector<membership::service_entry> local_replicas::advertised_services() con
     if (replica.interface == nullptr || !replica.has_started) continue;
     const auto health = node_.health.get(name);
     auto& entry = entries.emplace_back(replica.entry);
+    entry.config = policy_of(name, policy_files_);
     entry.stuck = health.stuck;
     entry.readiness = has_joined_ || is_admin_service(name) ? health.status.state : ready_state::starting;
   }
   return entries;
 }
 
-result<void> local_replicas::check_registration_size(std::vector<membership::service_entry> services) const {
+result<void> local_replicas::check_registration_size(
+    std::vector<membership::service_entry> services,
+    const policy_manager::texts_by_service& policy_files) const {
+  for (auto& entry : services) entry.config = policy_of(entry.name, policy_files);
   const membership::registration registration{1, node_.options.zone, std::move(services),
                                               node_.options.version_label};
   const auto max_bytes = effective_membership_options(node_.options).max_registration_bytes;
   const auto bytes = membership::size_bound(registration);
   if (bytes <= max_bytes && registration.services.size() <= membership::max_services) return {};
-  return error{code::resource_exhausted,
-               "too many services on this node: " + std::to_string(registration.services.size()) +
-                   " services with their access rules and policies need a registration of " +
-                   std::to_string(bytes) + " bytes, but the limits are " + std::to_string(max_bytes) +
-                   " bytes and " + std::to_string(membership::max_services) +
-                   " services; host fewer, or use patterns in the rules"};
+  return error{
+      code::resource_exhausted,
+      "too many services on this node: " + std::to_string(registration.services.size()) +
+          " services with their access rules and policies need a registration of " + std::to_string(bytes) +
+          " bytes, but the limits are " + std::to_string(max_bytes) + " bytes and " +
+          std::to_string(membership::max_services) +
+          " services; host fewer, use patterns in the rules, or move large policies from the policy file "
+          "to 'troupe policy apply'"};
 }
 
 void local_replicas::publish() {
   auto entries = advertised_services();
-  for (auto& entry : entries) entry.config = policy_file_of(entry.name);
-  if (std::exchange(published_, entries) == entries) return;
-  const auto fits = check_registration_size(entries);
-  if (!fits)
-    node_.shared->log->error("callers do not get the policies in {}: {}", node_.options.traffic_policy,
-                             fits.error().message);
-  node_.gossip().publish(fits ? std::move(entries) : advertised_services());
+  if (std::exchange(published_, entries) != entries) node_.gossip().publish(std::move(entries));
 }
 
 // --- Queries -------------------------------------------------------------------------------------------

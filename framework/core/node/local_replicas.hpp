@@ -11,6 +11,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/task.hpp>
@@ -26,9 +27,13 @@ namespace troupe {
 /// Thread-safe.
 class local_replicas {
  public:
-  /// The arguments must outlive this object.
-  local_replicas(managed_node& node, const node_authorization& authorization)
-      : node_(node), authorization_(authorization), has_joined_(node.options.join.empty()) {}
+  /// `node` and `authorization` must outlive this object.
+  local_replicas(managed_node& node, const node_authorization& authorization,
+                 policy_manager::texts_by_service policy_files)
+      : node_(node),
+        authorization_(authorization),
+        policy_files_(std::move(policy_files)),
+        has_joined_(node.options.join.empty()) {}
 
   /// Adds a service that is about to start, and fills in the methods of `spec`. Call `announce` or `remove`
   /// next. Fails if the name is taken, if this node may not serve it, or if its announcement is too large.
@@ -42,7 +47,8 @@ class local_replicas {
   void refresh(const std::string& service);
   /// Until this is called, the services are announced as starting, because the other versions are unknown.
   void on_joined();
-  void set_policy_files(policy_manager::texts_by_service texts);
+  /// Fails, and changes nothing, if the announcement of the hosted services would become too large.
+  result<void> set_policy_files(const policy_manager::texts_by_service& texts);
 
   /// Returns null if the service is not advertised.
   const interface_descriptor* interface_of(std::string_view service) const;
@@ -86,10 +92,13 @@ class local_replicas {
   void update(record& replica);
   void update_all();
   versions::version_id version_of(const record& replica) const;
-  std::string policy_file_of(const std::string& service) const;
+  /// Returns the services that are advertised, or will be once they have started.
+  std::vector<membership::service_entry> hosted_services() const;
   std::vector<membership::service_entry> advertised_services() const;
-  /// Fails with `resource_exhausted` if `services` are too large for the registration that this node gossips.
-  result<void> check_registration_size(std::vector<membership::service_entry> services) const;
+  /// Fails with `resource_exhausted` if `services` and their policies are too large for the registration that
+  /// this node gossips.
+  result<void> check_registration_size(std::vector<membership::service_entry> services,
+                                       const policy_manager::texts_by_service& policy_files) const;
   void publish();
 
   managed_node& node_;

@@ -186,7 +186,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   policies_ = or_start_error(policy_manager::create(*this, log, credentials));
   const auto certified = credentials ? std::optional(credentials->subject) : std::nullopt;
   authorization_ = std::make_unique<node_authorization>(options.trust, certified, log);
-  hosted_ = std::make_unique<local_replicas>(*this, *authorization_);
+  hosted_ = std::make_unique<local_replicas>(*this, *authorization_, policies_->file_texts());
   auto sockets = or_start_error(net::os_interface::current().listen(parse_endpoint(options.listen).value()));
   auto http = listen_for_http(options.gateway);
   runtime_ = std::make_unique<runtime::actor_runtime>(runtime::runtime_options{

@@ -95,28 +95,54 @@ TEST_CASE_FIXTURE(certified_cluster, "a saved traffic policy survives a restart 
   CHECK_THROWS_AS(node{options_of("a")}, start_error);
 }
 
-TEST_CASE("a replica gets its age once a policy file that was too large to announce no longer names it") {
-  const auto policies_from = [](int first) {
+/// Has policies for up to five services. A node can announce four of them.
+struct large_policies {
+  static std::string name_of(int service) { return fmt::format("lab.Aide.{}", service); }
+  std::string write_policies(int services) const {
     std::string text;
-    for (int service = first; service < 5; ++service)
+    for (int service = 0; service < services; ++service)
       for (int method = 0; method < 100; ++method)
-        text += fmt::format("[service.\"lab.Aide.{}\".method.{:m>110}]\ntimeout = \"1s\"\n", service, method);
-    return text;
-  };
-  const scratch_directory directory;
-  auto options = lab::options_of("server");
-  options.traffic_policy = directory.write("policy.toml", policies_from(0)).string();
-  node server(options);
-  for (int service = 4; service >= 0; --service)
-    server.host<lab::aide>({.name = fmt::format("lab.Aide.{}", service)}, server.name());
-  const auto serving_since = [&] {
-    const auto versions = inside(server).replicas.versions_of("lab.Aide.0");
-    return versions.empty() ? std::nullopt : std::optional(versions.front().serving_since);
-  };
-  REQUIRE(eventually([&] { return serving_since() == 0U; }));
+        text += fmt::format("[service.\"{}\".method.{:m>110}]\ntimeout = \"1s\"\n", name_of(service), method);
+    return directory.write("policy.toml", text).string();
+  }
+  node start_with_policies(int services) const {
+    auto options = lab::options_of("server");
+    options.traffic_policy = write_policies(services);
+    return node(options);
+  }
+  static void host(node& server, int service) {
+    server.host<lab::aide>({.name = name_of(service)}, server.name());
+  }
+  static bool announces_policy(const node& server, int service) {
+    return !policy_file_for_callers(inside(server).replicas, name_of(service)).empty();
+  }
 
-  directory.write("policy.toml", policies_from(1));
-  CHECK(eventually([&] { return serving_since() > 0U; }));
+  scratch_directory directory;
+};
+
+TEST_CASE_FIXTURE(large_policies, "a service does not start if its policy is too large to announce") {
+  auto server = start_with_policies(5);
+  for (int service = 0; service < 4; ++service) host(server, service);
+  CHECK_THROWS_WITH_AS(host(server, 4), doctest::Contains("troupe policy apply"), start_error);
+  for (int service = 0; service < 4; ++service)
+    CHECK(eventually([&] { return announces_policy(server, service); }));
+}
+
+TEST_CASE_FIXTURE(large_policies, "a node keeps its policy file if the new one is too large to announce") {
+  auto server = start_with_policies(3);
+  for (int service = 0; service < 5; ++service) host(server, service);
+  const auto keeps_old_file = [&] {
+    return std::ranges::any_of(inside(server).disagreements.list(), [](const auto& entry) {
+      return entry.second.find("keeps its old policy file") != std::string::npos;
+    });
+  };
+  write_policies(5);
+  REQUIRE(eventually(keeps_old_file));
+  CHECK(announces_policy(server, 2));
+  CHECK_FALSE(announces_policy(server, 3));
+
+  write_policies(4);
+  CHECK(eventually([&] { return announces_policy(server, 3) && !keeps_old_file(); }));
 }
 
 }  // namespace policy_authority_test

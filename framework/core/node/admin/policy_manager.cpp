@@ -77,7 +77,7 @@ result<std::unique_ptr<policy_manager>> policy_manager::create(
   return manager;
 }
 
-void policy_manager::start(std::function<void(const texts_by_service&)> announce) {
+void policy_manager::start(std::function<result<void>(const texts_by_service&)> announce) {
   timer_ = std::make_unique<net::timer>(node_.shared->engine.loop(), [this] {
     poll_file();
     report_disagreements();
@@ -85,7 +85,6 @@ void policy_manager::start(std::function<void(const texts_by_service&)> announce
   timer_->start();
   store_->on_changed = [this] { save(), publish(); };
   announce_ = std::move(announce);
-  if (!file_texts_.empty()) announce_(file_texts_);
   if (!policies_in_effect().empty()) publish();
   poll_file();
 }
@@ -181,9 +180,12 @@ result<void> policy_manager::read_file() {
   loaded_file_version_ = security::file_version(path);
   const auto tables = read_traffic_policy_file(path);
   if (!tables) return tables.error();
-  file_texts_.clear();
+  texts_by_service texts;
   for (const auto& table : *tables)
-    if (!table.text.empty()) file_texts_[table.service] = table.text;
+    if (!table.text.empty()) texts[table.service] = table.text;
+  if (announce_)
+    if (auto status = announce_(texts); !status) return status;
+  file_texts_ = std::move(texts);
   return {};
 }
 
@@ -200,7 +202,6 @@ void policy_manager::poll_file() {
                              status.error().message;
   if (!status) log_->error("{}", file_error_);
   publish();
-  announce_(file_texts_);
 }
 
 std::string policy_file_for_callers(const replica_table& replicas, const std::string& service) {

@@ -66,10 +66,12 @@ class policy_manager {
   static result<std::unique_ptr<policy_manager>> create(
       managed_node& node, std::shared_ptr<spdlog::logger> log,
       const std::optional<security::credentials>& credentials);
-  /// Puts the policies into effect. `announce` receives the entries of the file, now and after each reload.
-  void start(std::function<void(const texts_by_service&)> announce);
+  /// Puts the policies into effect. `announce` receives the entries of the file at each reload. If it fails,
+  /// the node keeps the old entries.
+  void start(std::function<result<void>(const texts_by_service&)> announce);
   void stop();
 
+  const texts_by_service& file_texts() const { return file_texts_; }
   const std::shared_ptr<policy_store>& store() const { return store_; }
   void on_replicas_changed(const std::set<std::string>& services);
   void set_trust_anchors(std::vector<security::certificate> roots);
@@ -113,8 +115,8 @@ class policy_manager {
   traffic_policy_loader loader_;
   texts_by_service file_texts_;
   std::string loaded_file_version_, polled_file_version_, file_error_;
-  std::map<std::string, replica_file> replica_files_;  // without the services that have no entry
-  std::function<void(const texts_by_service&)> announce_;
+  std::map<std::string, replica_file> replica_files_;              // without the services that have no entry
+  std::function<result<void>(const texts_by_service&)> announce_;  // empty until `start`
   std::unique_ptr<net::timer> timer_;
   time_point report_at_ = never;
   std::string saved_path_;  // empty without a state directory
