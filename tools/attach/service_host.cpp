@@ -12,12 +12,13 @@ result<void> service_host::update(const idl::proto_set& protos, const std::vecto
                                   const std::vector<reflection::interface_view>& replicas) {
   auto imported = import_services(protos, replicas);
   if (!imported) return imported.error();
-  for (auto& view : *imported)
-    if (std::ranges::count(services, view.service()) > 0)
-      if (auto hosted = host(std::move(view)); !hosted) return hosted;
+  // The removed services go first, because they take up room in the node's registration.
   for (const auto& entry : hosted_)
     if (std::ranges::count(services, entry.first) == 0)
       if (auto withdrawn = node_.replace_interface(entry.first, nullptr); !withdrawn) return withdrawn;
+  for (auto& view : *imported)
+    if (std::ranges::count(services, view.service()) > 0)
+      if (auto hosted = host(std::move(view)); !hosted) return hosted;
   return {};
 }
 

@@ -441,6 +441,19 @@ class Schemas(unittest.TestCase):
         self.fleet.start_gateway()
         self.assertEqual(self.fleet.servers_in_use(), {server.name})
 
+    def test_it_exits_if_the_services_and_their_policies_are_too_large_to_announce(self):
+        directory, names = self.fleet.cluster.directory, [f"Service{number}" for number in range(5)]
+        (directory / "large.proto").write_text('syntax = "proto3"; package large; message Item {}' + "".join(
+            f"service {name} {{ rpc Get(Item) returns (Item); }}" for name in names))
+        (directory / "large.toml").write_text("".join(
+            f'[service."large.{name}".method.{method:m>110}]\ntimeout = "1s"\n'
+            for name in names for method in range(100)))
+        failed = subprocess.run(["troupe", "attach", self.fleet.start_server().address, "--proto", "large.proto",
+                                 "--traffic-policy", "large.toml"], cwd=directory, capture_output=True, text=True,
+                                timeout=harness.TIMEOUT)
+        self.assertEqual(failed.returncode, 1)
+        self.assertIn("too many services on this node", failed.stderr)
+
     def test_it_runs_the_server_and_exits_with_it(self):
         def run(*command):
             return subprocess.run(["troupe", "attach", "--", *command], cwd=self.fleet.cluster.directory,
