@@ -141,7 +141,7 @@ task<result<std::vector<std::string>>> server_monitor::load_schema() {
   auto replicas = co_await fetch_replica_schemas(schema->services);
   const auto updated = co_await on_thread(&service_host::update, &host_, schema->protos, schema->services,
                                           std::move(replicas));
-  // Unlike a busy server, a node that has no room for the services does not recover by itself.
+  // Here the code means that the node's registration is too large, so a retry would not help.
   if (!updated && updated.error().code == code::resource_exhausted)
     co_return error{code::failed_precondition, updated.error().message};
   if (!updated) co_return updated.error();

@@ -12,7 +12,7 @@ result<void> service_host::update(const idl::proto_set& protos, const std::vecto
                                   const std::vector<reflection::interface_view>& replicas) {
   auto imported = import_services(protos, replicas);
   if (!imported) return imported.error();
-  // The removed services go first, because they take up room in the node's registration.
+  // Withdraw the removed services first, because they count towards the registration's size limit.
   for (const auto& entry : hosted_)
     if (std::ranges::count(services, entry.first) == 0)
       if (auto withdrawn = node_.replace_interface(entry.first, nullptr); !withdrawn) return withdrawn;
