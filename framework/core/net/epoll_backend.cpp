@@ -59,7 +59,7 @@ epoll_backend::epoll_backend(event_loop& loop)
   // An edge-triggered eventfd reports every write, so the loop never has to read it.
   epoll_event wake_event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   if (::epoll_ctl(epoll_fd_.get(), EPOLL_CTL_ADD, wake_fd_.get(), &wake_event) != 0) throw_start_error();
-  thread_ = os::start_thread("event loop", [this] { run_thread(true); });
+  primary_thread_ = os::start_thread("event loop", [this] { run_primary(); });
 }
 
 void epoll_backend::post(std::function<void()> job) {
@@ -74,9 +74,9 @@ void epoll_backend::post(std::function<void()> job) {
 }
 
 bool epoll_backend::try_lend_thread(std::function<void()>& job) {
-  if (!std::exchange(has_started_second_thread_, true)) {
+  if (!std::exchange(has_started_standby_, true)) {
     try {
-      second_thread_ = os::start_thread("event loop", [this] { run_thread(false); });
+      standby_thread_ = os::start_thread("event loop", [this] { run_standby(); });
     } catch (const os::thread_error&) {
       // The loop then never lends its thread.
     }
@@ -104,33 +104,47 @@ void epoll_backend::update(watched_fd& handler, interest previous) {
 }
 
 void epoll_backend::stop() {
-  if (!thread_.joinable()) return;
+  if (!primary_thread_.joinable()) return;
   post([this] { is_stopping_ = true; });
-  thread_.join();
-  if (second_thread_.joinable()) second_thread_.join();
+  primary_thread_.join();
+  if (standby_thread_.joinable()) standby_thread_.join();
 }
 
-void epoll_backend::run_thread(bool has_loop) {
+void epoll_backend::name_thread() const {
   (void)::pthread_setname_np(::pthread_self(), ("troupe-loop-" + std::to_string(loop_.index())).c_str());
-  if (has_loop && run_loop()) return;
-  while (standby_.wait_for_duty() && !run_loop()) continue;
 }
 
-bool epoll_backend::run_loop() {
+void epoll_backend::run_primary() {
+  name_thread();
   const event_loop::scope on_loop(&loop_);
   while (!is_stopping_ || !ready_jobs_.empty() || guest_job_) {
     handle_sockets();
     run_jobs();
     if (!guest_job_) continue;
-    const bool still_has_loop = standby_.run_off_duty([job = std::exchange(guest_job_, nullptr)] {
-      const event_loop::scope outside_loop(nullptr);
-      job();
-    });
-    if (!still_has_loop) return false;
+    run_guest_job();
     run_jobs();  // sends what the job has produced
   }
   standby_.end_duty();
-  return true;
+}
+
+void epoll_backend::run_standby() {
+  name_thread();
+  const event_loop::scope on_loop(&loop_);
+  while (standby_.wait_for_duty()) {
+    while (!std::exchange(is_primary_waiting_, false)) {
+      handle_sockets();
+      run_jobs();
+    }
+    standby_.return_duty();
+  }
+}
+
+void epoll_backend::run_guest_job() {
+  // This must also cover the job's destructor and `post`, because the standby may own the loop by then.
+  const event_loop::scope outside_loop(nullptr);
+  if (standby_.run_off_duty(std::exchange(guest_job_, nullptr))) return;
+  post([this] { is_primary_waiting_ = true; });
+  standby_.wait_for_return();
 }
 
 void epoll_backend::handle_sockets() {

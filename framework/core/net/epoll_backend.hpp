@@ -3,7 +3,9 @@
 // Each iteration handles the sockets that are ready, and then runs the posted jobs. A job that the loop's own
 // thread posts takes no lock. A job from another thread costs a system call only if the loop is asleep.
 //
-// A loop that lends its thread to other work starts a second thread, and the two can then trade places.
+// A loop that lends its thread to other work starts a standby thread, which runs the loop while that work
+// blocks. The loop then returns to its own thread. glibc gives each thread its own arena, so a loop that
+// stayed on the standby would allocate all of its memory a second time.
 #pragma once
 
 #include <atomic>
@@ -40,9 +42,10 @@ class epoll_backend final : public loop_backend {
   /// `notified` means that `remote_jobs_` may hold a job.
   enum class state : std::uint8_t { awake, asleep, notified };
 
-  void run_thread(bool has_loop);
-  /// Returns true once the loop has stopped, and false if the other thread has taken it over.
-  bool run_loop();
+  void name_thread() const;
+  void run_primary();
+  void run_standby();
+  void run_guest_job();
   void handle_sockets();
   void take_remote_jobs();
   void run_jobs();
@@ -56,14 +59,15 @@ class epoll_backend final : public loop_backend {
   job_list ready_jobs_, running_jobs_;
   std::function<void()> guest_job_;       // see `try_lend_thread`
   std::optional<time_point> busy_since_;  // see `busy_time`
-  bool has_started_second_thread_ = false;
+  bool has_started_standby_ = false;
+  bool is_primary_waiting_ = false;  // for the standby to return the loop
   bool is_stopping_ = false;
 
   std::atomic<state> state_{state::awake};
   std::mutex mutex_;
   job_list remote_jobs_;  // posted by other threads; guarded by `mutex_`
   standby standby_;
-  std::thread thread_, second_thread_;
+  std::thread primary_thread_, standby_thread_;
 };
 
 }  // namespace troupe::net

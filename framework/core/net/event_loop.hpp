@@ -45,9 +45,9 @@ class event_loop final : public os::executor {
   /// Runs `job` on the loop, after the current batch of socket events. Drops the job in a forked child
   /// process. Thread-safe.
   void post(std::function<void()> job) override { backend_->post(std::move(job)); }
-  /// Runs `job` on the loop's thread before the next poll, but outside the loop, as a pool thread would. If
-  /// the job lasts for more than a few milliseconds, another thread takes over the loop. Returns false and
-  /// leaves `job` unchanged if the loop already has such a job, or has no second thread.
+  /// Runs `job` on the loop's thread before it next sleeps, but outside the loop, as a pool thread would. If
+  /// the job lasts for more than a few milliseconds, a standby thread runs the loop until the job ends.
+  /// Returns false and leaves `job` unchanged if the loop already has such a job, or no standby is ready.
   bool try_lend_thread(std::function<void()>& job) { return backend_->try_lend_thread(job); }
   /// Runs `job` on the loop at `due`, unless the loop stops first. Thread-safe.
   void post_at(time_point due, std::function<void()> job);

@@ -13,6 +13,11 @@ void standby::set_timer(duration interval) {
   (void)::timerfd_settime(timer_.get(), 0, &setting, nullptr);
 }
 
+void standby::wait_for_return() {
+  is_returned_.wait(false);
+  is_returned_ = false;
+}
+
 bool standby::wait_for_duty() {
   is_ready_ = true;
   for (std::uint64_t expirations = 0; !has_ended_;) {
@@ -25,6 +30,11 @@ bool standby::wait_for_duty() {
     }
   }
   return false;
+}
+
+void standby::return_duty() {
+  is_returned_ = true;
+  is_returned_.notify_one();
 }
 
 void standby::end_duty() {

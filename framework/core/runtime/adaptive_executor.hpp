@@ -2,7 +2,7 @@
 // thread of an event loop. That loop has read the actor's input or will write its output, so a pool thread
 // would add a wake-up that costs as much as the run.
 //
-// The actor cannot notice the difference: it runs outside the loop, and the loop moves to another thread if
+// The actor cannot notice the difference: it runs outside the loop, and a standby thread runs the loop while
 // the run blocks (`net::event_loop::try_lend_thread`). Under load, runs handle more requests and become
 // longer, so the actor returns to the pool and works in parallel with the loop.
 #pragma once

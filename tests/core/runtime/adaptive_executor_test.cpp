@@ -43,7 +43,7 @@ class lending_fixture : public net::loop_fixture {
     jobs.pop();
     return job;
   }
-  /// Repeats `is_lent` until the second thread is ready.
+  /// Repeats `is_lent` until the standby thread is ready.
   void lend(const std::function<void()>& job) {
     REQUIRE(test::eventually([&] { return is_lent(job); }));
   }
@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(lending_fixture, "a result from another thread resumes the ser
   record_short_runs();
   std::atomic<int> runs = 0;
   executor.run_in_place = [&] { ++runs; };
-  // The pool gets the runs until the second thread is ready.
+  // The pool gets the runs until the standby thread is ready.
   CHECK(test::eventually([&] {
     executor.schedule();
     return runs > 0;
@@ -129,6 +129,33 @@ TEST_CASE_FIXTURE(lending_fixture,
     CHECK_FALSE(is_lent());  // no third thread could take over
     release.set_value();
   }
+}
+
+// On another thread, the loop would build a second heap, because each thread has its own malloc arena.
+TEST_CASE_FIXTURE(lending_fixture, "the loop returns to its own thread when the blocking job has ended") {
+  record_short_runs();
+  const auto loop_thread = [this] { return on_loop([] { return std::this_thread::get_id(); }); };
+  const auto own_thread = loop_thread();
+  std::promise<void> release;
+  lend([released = release.get_future().share()] { released.wait(); });
+  CHECK(test::eventually([&] { return loop_thread() != own_thread; }));
+  release.set_value();
+  CHECK(test::eventually([&] { return loop_thread() == own_thread; }));
+}
+
+TEST_CASE_FIXTURE(lending_fixture,
+                  "a loop that is stopped while a job blocks still runs what the job posts") {
+  record_short_runs();
+  std::promise<void> started;
+  bool has_finished = false;
+  lend([&] {
+    started.set_value();
+    std::this_thread::sleep_for(10 * net::standby::check_interval);
+    loop().post([&] { has_finished = true; });
+  });
+  started.get_future().wait();
+  loop().stop();
+  CHECK(has_finished);
 }
 
 TEST_CASE_FIXTURE(lending_fixture,
