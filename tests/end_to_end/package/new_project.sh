@@ -15,7 +15,7 @@ while true; do
   [[ $line != *"is up"* ]] || break
 done
 
-grep -q __asan_default_options build/greeter
+grep -q __asan_default_options build/greeter || { echo "troupe dev did not build with the sanitizers" >&2; exit 1; }
 troupe call demo.Greeter.greet '{"name": "ann"}' | grep "Hello, ann!"
 build/greet "$(troupe ps | awk '$1 == "greeter-1" { print $4 }')" ann | grep "Hello, ann!"
 troupe chaos chaos.toml
