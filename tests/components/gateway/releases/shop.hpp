@@ -97,7 +97,10 @@ struct till_service final : till::ServiceService {
   }
   task<> prices(context& ctx, std::uint64_t after, sink<till::Price> out) override {
     const auto cents = Edit == schema_edit::retyped ? std::bit_cast<std::int64_t>(100.0) : 100;
-    for (;; co_await ctx.sleep(100ms)) co_await out.send({.position = ++after, .cents = cents});
+    for (;;) {
+      co_await out.send({.position = ++after, .cents = cents});
+      co_await ctx.sleep(100ms);
+    }
   }
   release settings;
 };
