@@ -19,6 +19,10 @@ option(TROUPE_WERROR "Treat warnings as errors" OFF)
 
 list(PREPEND CMAKE_MODULE_PATH
   "${PROJECT_SOURCE_DIR}/framework/cmake" "${PROJECT_SOURCE_DIR}/framework/cmake/once")
+# Troupe's own code avoids the expressions that GCC miscompiles. A project that embeds Troupe must decide for itself.
+if(PROJECT_IS_TOP_LEVEL)
+  set(TROUPE_ALLOW_MISCOMPILED_CO_AWAIT ON)
+endif()
 include(CheckCompiler)
 include(GNUInstallDirs)
 include(TroupeTargets)
@@ -55,6 +59,8 @@ if(TROUPE_EXAMPLES)
   add_subdirectory(examples)
 endif()
 if(TROUPE_TESTS)
+  # For the environment of tests that configure an application with this build's compiler.
+  set(TROUPE_ACCEPT_COMPILER TROUPE_ALLOW_MISCOMPILED_CO_AWAIT=${TROUPE_MISCOMPILES_CONDITIONAL_CO_AWAIT})
   enable_testing()
   add_subdirectory(tests)
 endif()

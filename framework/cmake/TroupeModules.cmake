@@ -209,6 +209,7 @@ function(troupe_add_core_component)
   add_library(troupe_static_troupe INTERFACE)
   target_link_libraries(troupe_static_troupe INTERFACE troupe_node)
   target_compile_options(troupe_static_troupe INTERFACE ${application_options})
+  target_compile_definitions(troupe_static_troupe INTERFACE ${TROUPE_COMPILER_IS_CHECKED})
 
   get_directory_property(modules TROUPE_ALL_MODULES)
   get_directory_property(optional_modules TROUPE_OPTIONAL_MODULES)
@@ -218,6 +219,7 @@ function(troupe_add_core_component)
     target_link_libraries(troupe_shared_troupe PUBLIC ${public_capnp} ${public_spdlog})
     target_compile_features(troupe_shared_troupe PUBLIC cxx_std_20)
     target_compile_options(troupe_shared_troupe INTERFACE ${application_options})
+    target_compile_definitions(troupe_shared_troupe INTERFACE ${TROUPE_COMPILER_IS_CHECKED})
     target_include_directories(troupe_shared_troupe INTERFACE
       "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>" "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/idl/generated>"
       "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")

@@ -6,6 +6,10 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
+# task.hpp rejects GCC without this macro, for builds that do not use CMake. Here CheckCompiler.cmake has decided.
+set(TROUPE_COMPILER_IS_CHECKED $<$<CXX_COMPILER_ID:GNU>:TROUPE_ALLOW_MISCOMPILED_CO_AWAIT>)
+add_compile_definitions(${TROUPE_COMPILER_IS_CHECKED})
+
 find_program(TROUPE_CCACHE ccache)
 if(TROUPE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # Depend mode saves a preprocessor run on each cache miss. The sloppiness settings let ccache cache translation units

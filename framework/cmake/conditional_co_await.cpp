@@ -1,10 +1,10 @@
-// Exits with 1 if the compiler evaluates a co_await in the branch of a conditional expression that is not
-// taken. CheckCompiler.cmake runs this program.
+// Exits with 42 if the compiler evaluates the branch of a conditional expression that is not taken, in a
+// statement with co_await. CheckCompiler.cmake runs this program.
 #include <coroutine>
 
 namespace {
 
-bool has_loaded = false;
+bool has_taken_wrong_branch = false;
 
 struct eager_task {
   struct promise_type {
@@ -17,19 +17,33 @@ struct eager_task {
 };
 
 struct ready_value : std::suspend_never {
+  ~ready_value() {}
   int await_resume() { return 2; }
 };
 
+struct argument {
+  explicit argument(bool is_wrong) { has_taken_wrong_branch |= is_wrong; }
+  ~argument() {}
+};
+
 ready_value load() {
-  has_loaded = true;
+  has_taken_wrong_branch = true;
   return {};
 }
 
-eager_task read(bool is_cached) { co_return is_cached ? 1 : co_await load(); }
+ready_value send(argument) { return {}; }
+
+eager_task await_in_branch(bool is_cached) { co_return is_cached ? 1 : co_await load(); }
+
+eager_task await_chosen_branch(bool is_first) {
+  co_await (is_first ? send(argument(false)) : send(argument(true)));
+  co_return 0;
+}
 
 }  // namespace
 
 int main() {
-  read(true);
-  return has_loaded ? 1 : 0;
+  await_in_branch(true);
+  await_chosen_branch(true);
+  return has_taken_wrong_branch ? 42 : 0;
 }

@@ -24,7 +24,7 @@ endforeach()
 troupe_test_page(tutorial "${PROJECT_BINARY_DIR}/tests/end_to_end/package/prefix/bin" ${tutorial})
 troupe_configure_test(tutorial LABEL package SECONDS 400)
 set_tests_properties(tutorial PROPERTIES FIXTURES_REQUIRED installed PROCESSORS 2
-  ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER};CXXFLAGS=${CMAKE_CXX_FLAGS}")
+  ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER};CXXFLAGS=${CMAKE_CXX_FLAGS};${TROUPE_ACCEPT_COMPILER}")
 
 find_program(mkdocs mkdocs)
 if(mkdocs)

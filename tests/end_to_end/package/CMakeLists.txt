@@ -11,7 +11,7 @@ add_test(NAME package
     -D "flags=${CMAKE_CXX_FLAGS}"
     -D "libdir=${CMAKE_INSTALL_LIBDIR}"
     -P "${CMAKE_CURRENT_SOURCE_DIR}/install_and_use.cmake")
-troupe_configure_test(package LABEL package SECONDS 600)
+troupe_configure_test(package LABEL package SECONDS 600 ENVIRONMENT ${TROUPE_ACCEPT_COMPILER})
 set_tests_properties(package PROPERTIES PROCESSORS 2 FIXTURES_SETUP installed)
 
 add_test(NAME shipped COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/installed_files.sh" "${CMAKE_CURRENT_BINARY_DIR}/prefix")

@@ -27,9 +27,10 @@ core_packages=(
   libcaf-dev capnproto libcapnp-dev libspdlog-dev doctest-dev
   libcli11-dev libtomlplusplus-dev nlohmann-json3-dev libxxhash-dev libssl-dev openssl
 )
-# Debian 12 has only GCC 12, which miscompiles coroutines. CMake then chooses Clang; see ChooseCompiler.cmake.
 is_debian_12() { grep -qs '^12' /etc/debian_version; }
-if is_debian_12 && [ -z "${CXX:-}" ]; then core_packages+=(clang-19); fi
+# CMake prefers Clang unless CXX names a compiler; see ChooseCompiler.cmake. Debian 12 and 13 both have Clang 19.
+uses_debian_clang() { [ -z "${CXX:-}" ] && grep -qs '^1[23]' /etc/debian_version; }
+if uses_debian_clang; then core_packages+=(clang-19); fi
 packages=(
   "${core_packages[@]}" robin-map-dev libsqlite3-dev libpq-dev
   prometheus-cpp-dev libnghttp2-dev zlib1g-dev libjs-chart.js libprotobuf-dev libprotoc-dev
@@ -163,10 +164,6 @@ oldest_suitable_boost() { apt-cache pkgnames libboost1. | sort -V | awk -F '[.-]
 
 first_and_last_core() { python3 -c 'import os; cores = os.sched_getaffinity(0); print(min(cores), max(cores))'; }
 
-# Debian 13's GCC works, but Clang builds the demo and the tests much faster. The other presets keep GCC, so that
-# an installed Troupe has the same compiler as the applications that link it.
-prefers_clang() { [ "$troupe_preset" = quick ] && [ -z "${CXX:-}" ] && grep -qs '^13' /etc/debian_version; }
-
 configure() {
   if ! mkdir -p "$troupe_root/build" 2>/dev/null || [ ! -w "$troupe_root/build" ]; then
     say "Cannot write to $troupe_root/build. If root created it, run: sudo chown -R $(id -un) '$troupe_root'"
@@ -174,10 +171,6 @@ configure() {
   fi
   command -v cmake >/dev/null || { say "cmake was not found. Install CMake 3.25 or later, and Ninja."; exit 1; }
   ! "$needs_components" || unpack_boost
-  if prefers_clang; then
-    (packages=(clang-19) && install_packages)
-    ! command -v clang++-19 >/dev/null || local -x CXX=clang++-19
-  fi
   # Packages, and the tests and benchmarks of their build, export only the public symbols. The preset leaves this off,
   # because every library then waits for all components.
   [ "$troupe_preset" != release ] || set -- -DTROUPE_HIDE_SYMBOLS=ON "$@"

@@ -83,7 +83,7 @@ list(JOIN library_packages ", " all_libraries)
 troupe_add_package(development libtroupe-dev libdevel
   "Development files: headers, the Cap'n Proto plugin, CMake and pkg-config files."
   "${all_libraries}, capnproto, libcapnp-dev (>= 0.9.2), libspdlog-dev, libssl-dev, pkgconf, zlib1g-dev")
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "troupe, g++ (>= 4:13) | clang-19, cmake, make, libcaf-dev")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "troupe, clang-19 | clang (>= 1:19), cmake, make, libcaf-dev")
 troupe_add_package(command troupe net
   "Command-line tool to run, inspect and call clusters, with a gateway and a gRPC sidecar." "")
 list(FILTER library_packages EXCLUDE REGEX testing)

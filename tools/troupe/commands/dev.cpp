@@ -276,6 +276,8 @@ void add_dev_command(command_line& cli) {
                       "  troupe dev\n\n"
                       "  # Use a custom build command\n"
                       "  troupe dev --build 'cmake --build build --target cart'\n\n"
+                      "  # Accept GCC, although it miscompiles co_await in conditional expressions\n"
+                      "  TROUPE_ALLOW_MISCOMPILED_CO_AWAIT=ON troupe dev\n\n"
                       "  # Send this call during restarts and report how often it fails\n"
                       "  troupe dev --call shop.Cart.get '{\"user\": \"ann\"}'\n",
                       [&common = cli.common, options] { run_dev(common, *options); });

@@ -50,6 +50,11 @@ add_test(NAME caf_user COMMAND caf_user)
 add_executable(caf_user_by_pkg_config caf_user.cpp)
 target_link_libraries(caf_user_by_pkg_config PRIVATE PkgConfig::troupe_caf_by_pkg_config)
 
+# With pkg-config, a macro accepts GCC.
+foreach(target PkgConfig::troupe_by_pkg_config PkgConfig::troupe_caf_by_pkg_config)
+  target_compile_definitions(${target} INTERFACE $<$<CXX_COMPILER_ID:GNU>:TROUPE_ALLOW_MISCOMPILED_CO_AWAIT>)
+endforeach()
+
 # These targets must fail to compile with either way of finding Troupe. install_and_use.cmake checks that.
 add_library(missing_co_return OBJECT EXCLUDE_FROM_ALL missing_co_return.cpp)
 target_link_libraries(missing_co_return PRIVATE troupe::troupe)

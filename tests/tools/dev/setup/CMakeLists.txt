@@ -6,4 +6,4 @@ add_test(NAME compiler_choice COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compiler_test
 troupe_configure_test(compiler_choice LABEL style)
 
 add_test(NAME missing_library COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/missing_library_test.sh")
-troupe_configure_test(missing_library LABEL style ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER}")
+troupe_configure_test(missing_library LABEL style ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER}" ${TROUPE_ACCEPT_COMPILER})

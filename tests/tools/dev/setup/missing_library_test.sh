@@ -33,6 +33,7 @@ expect_error 'Boost 1.81 or later instead of 1.74.0'
 ! configure -DCMAKE_DISABLE_FIND_PACKAGE_{spdlog,xxHash}=ON || fail "a missing library of the core was accepted"
 expect_error 'core needs .* xxHash \(on Debian: libxxhash-dev\) spdlog 1.10 or later \(on Debian: libspdlog-dev\)'
 
+unset TROUPE_ALLOW_MISCOMPILED_CO_AWAIT  # Troupe itself must build with GCC.
 cmake -G Ninja -S "$TROUPE_SOURCE_DIR" -B core_only >/dev/null 2>errors \
   -DCMAKE_DISABLE_FIND_PACKAGE_{Boost,libbacktrace,nghttp2,PostgreSQL,prometheus-cpp,Protobuf,pybind11}=ON \
   -DCMAKE_DISABLE_FIND_PACKAGE_{SQLite3,tsl-robin-map,ZLIB}=ON || fail "an optional library is required"
