@@ -65,8 +65,7 @@ interface Order $Troupe.service("tickets.Order") $Troupe.virtualActor $Troupe.ti
 
 enum ChargeStatus { pending @0; succeeded @1; declined @2; }
 
-interface Payments $Troupe.service("tickets.Payments") $Troupe.timeout("5s") $Troupe.idempotency(idempotent)
-    $Troupe.hedgeOnStall(false) {
+interface Payments $Troupe.service("tickets.Payments") $Troupe.timeout("5s") $Troupe.idempotency(idempotent) {
   # The payment provider's API. The order is the idempotency key, so repeating a charge only returns its status.
   charge @0 (order :Text, cents :UInt64, card :Text $Troupe.secret) -> (status :ChargeStatus);
   refund @1 (order :Text) -> ();

@@ -106,10 +106,12 @@ annotation hedge @0x8f2d6b1e4c7a9503 (interface, method) :Bool;
 
 annotation hedgeOnStall @0x9c41e7d2b5a06f83 (interface, method) :Bool;
 # Controls stall hedging for `idempotent` and `readOnly` methods. If an attempt takes several times the method's 99th
-# percentile latency, the caller sends a second attempt to another replica. The default is true.
+# percentile latency, the caller sends a second attempt to another replica. The default is true for a method that is
+# `readOnly` or has `$Troupe.hedge(true)`, and otherwise false.
 #
-# Set it to false if a duplicate execution costs more than waiting, as for an expensive report. Attempts that are lost,
-# or whose replica becomes unresponsive, are still retried.
+# Set it to false if a duplicate execution costs more than waiting, as for an expensive report. Set it to true for a
+# write only if a late first attempt cannot undo a later call. In both cases, attempts that are lost, or whose replica
+# becomes unresponsive, are retried.
 
 annotation longPoll @0xd3a17c5e90b4f268 (interface, method) :Bool;
 # Declares that the method spends most of its time waiting for an event, and uses no scarce resource meanwhile. Its

@@ -57,7 +57,7 @@ enum class hedging : bool { off, on };
 
 /// Whether the router may send a second attempt if the first appears stuck, having taken several times the
 /// method's 99th percentile latency (`$Troupe.hedgeOnStall`). Applies only to idempotent and read-only
-/// methods.
+/// methods. See `method_traits::hedges_on_stall` for the default.
 enum class stall_hedging : bool { off, on };
 
 /// How to treat a cyclic call, such as the second call to A in A -> B -> A (`$Troupe.onCallCycle`).
@@ -85,8 +85,8 @@ inline constexpr std::string_view owner_policy = "owner";
 
 struct method_traits {
   rpc::idempotency idempotency = rpc::idempotency::none;
-  hedging hedge = hedging::off;                      // ignored for non-idempotent methods
-  stall_hedging hedge_on_stall = stall_hedging::on;  // ignored for non-idempotent methods
+  hedging hedge = hedging::off;                 // ignored for non-idempotent methods
+  std::optional<stall_hedging> hedge_on_stall;  // ignored for non-idempotent methods
   /// True if the method mostly waits for an event. Its calls then do not count as load, and are not hedged.
   bool is_long_poll = false;
   /// How important the call is when a server sheds load. If unset, a call made by a handler inherits the
@@ -101,6 +101,13 @@ struct method_traits {
 
   constexpr rpc::criticality criticality_or_normal() const {
     return criticality.value_or(rpc::criticality::normal);
+  }
+
+  /// A write is hedged only on request, because its slow first attempt could overwrite the caller's next
+  /// write.
+  constexpr bool hedges_on_stall() const {
+    return hedge_on_stall ? hedge_on_stall == stall_hedging::on
+                          : idempotency == rpc::idempotency::read_only || hedge == hedging::on;
   }
 
   friend bool operator==(const method_traits&, const method_traits&) = default;

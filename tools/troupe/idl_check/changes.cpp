@@ -181,7 +181,9 @@ class service_changes {
   void compare_annotations(const method_view& old_method, const method_view& new_method) {
     for (const auto& trait : rpc::declared_traits()) {
       const auto &old_traits = old_method.info.traits, &new_traits = new_method.info.traits;
-      if (trait.expression(old_traits) == trait.expression(new_traits)) continue;
+      if (trait.expression(old_traits) == trait.expression(new_traits) ||
+          (trait.name == "hedgeOnStall" && old_traits.hedges_on_stall() == new_traits.hedges_on_stall()))
+        continue;
       const auto effect = effect_of(trait.name, old_traits, new_traits);
       add(effect.breaks, effect.affects, old_method,
           std::string(trait.name) + " " +

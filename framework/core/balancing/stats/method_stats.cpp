@@ -31,7 +31,7 @@ void method_stats::reset(replica_index replica, bool present) {
   outliers_.reset(replica, present);
 }
 
-void method_stats::record_round_trip(duration round_trip, bool is_error, time_point now) {
+void method_stats::record_round_trip(duration round_trip, float work, bool is_error, time_point now) {
   // The round-trip percentiles determine the hedging delay and the time that the load balancer charges for a
   // failure. To keep fast errors from lowering the percentiles, record an error as taking at least as long as
   // a typical success.
@@ -42,6 +42,7 @@ void method_stats::record_round_trip(duration round_trip, bool is_error, time_po
   if (success_samples_ == 0) invalidate();
   success_samples_ = std::min(success_samples_ + 1, success_window);
   success_latency_ += (to_seconds(round_trip) - success_latency_) / success_samples_;
+  success_work_ += (work - success_work_) / static_cast<float>(success_samples_);
   round_trip_.record(round_trip, now);
 }
 
@@ -71,7 +72,8 @@ void method_stats::refresh_times(std::span<const replica_stats> replicas, double
                                  std::vector<double>& scratch) {
   fleet_.refresh_times(replicas, times_, now_seconds, scratch);
   refreshed_at_ = now_seconds;
-  percentiles_ = {round_trip_.quantile(.5), round_trip_.quantile(.95), round_trip_.quantile(.99)};
+  percentiles_ = {round_trip_.quantile(.5), round_trip_.quantile(.95), round_trip_.quantile(.99),
+                  success_work_};
 }
 
 void method_stats::refresh(std::span<const replica_stats> replicas, double local_load, double now_seconds,

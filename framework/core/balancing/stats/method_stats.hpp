@@ -27,6 +27,7 @@ namespace troupe::balancing {
 /// Percentiles of a method's round-trip time over about the last 10 s. Each is 0 if unknown.
 struct round_trip_times {
   duration median{0}, p95{0}, p99{0};
+  float work = 1;  // the mean of the measured calls; see `rpc::work_of`
 };
 
 /// Times of type `double` are in seconds on the clock of `service_stats::seconds_at`.
@@ -49,7 +50,7 @@ class method_stats {
   /// an ejection.
   void clear_outcomes(replica_index replica, double now_seconds) { counts_[replica] = {0, 0, now_seconds}; }
   /// Records the round-trip time of a success or an application error.
-  void record_round_trip(duration round_trip, bool is_error, time_point now);
+  void record_round_trip(duration round_trip, float work, bool is_error, time_point now);
   /// Records a success or an application error. Returns true if the replica has returned improbably many
   /// errors in a row and should be ejected.
   bool record_response(replica_index replica, const error_streaks::response& response);
@@ -125,6 +126,7 @@ class method_stats {
   double success_latency_ = 0;         // the mean round-trip time of a successful call, in seconds
   std::uint32_t success_samples_ = 0;  // the number of samples in `success_latency_`
   double typical_latency_ = 0;  // of this method at the median replica, without queue time; 0 if unknown
+  float success_work_ = 1;      // the mean of the same samples
   latency_histogram round_trip_;
   pick_baseline baseline_;
   double refreshed_at_ = -1;

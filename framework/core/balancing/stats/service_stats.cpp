@@ -266,7 +266,7 @@ void service_stats::record_latency(replica_index i, method_stats& method, const 
   stats.record_network_latency(std::max(to_seconds(round_trip) - at_replica, 0.), seconds_at(now),
                                fleet.values().min_lifetime);
   const bool is_error = attempt.outcome == outcome::error;
-  method.record_round_trip(round_trip, is_error, now);
+  method.record_round_trip(round_trip, attempt.work, is_error, now);
   times.unanswered = 0;
   if (is_error || attempt.is_long_poll) return;
   if (times.latency > 0 && has_spent)

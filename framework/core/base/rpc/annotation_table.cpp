@@ -1,7 +1,6 @@
 #include "base/rpc/annotation_table.hpp"
 
 #include <array>
-#include <type_traits>
 #include <utility>
 
 #include "base/strings.hpp"
@@ -30,12 +29,12 @@ result<void> read_enum(const annotation_value& value, method_traits& traits) {
   return {};
 }
 
-/// Reads a Bool into `Member`, which is a `bool` or an enum with the values `off` and `on`.
-template <auto Member>
+/// Reads a Bool into `Member`, which holds a `bool` or an enum with the values `off` and `on`.
+template <auto Member, class Switch>
 result<void> read_switch(const annotation_value& value, method_traits& traits) {
   const auto* const enabled = std::get_if<bool>(&value);
   if (enabled == nullptr) return wrong_type_error();
-  traits.*Member = static_cast<std::remove_reference_t<decltype(traits.*Member)>>(*enabled);
+  traits.*Member = static_cast<Switch>(*enabled);
   return {};
 }
 
@@ -55,6 +54,11 @@ std::string qualified(const char* type, std::string_view enumerator) {
 std::string idempotency_expression(const method_traits& traits) {
   return qualified("idempotency",
                    strings::enum_name(traits.idempotency, {"none", "idempotent", "read_only"}));
+}
+
+std::string stall_hedging_expression(const method_traits& traits) {
+  return traits.hedge_on_stall ? qualified("stall_hedging", on_or_off(*traits.hedge_on_stall))
+                               : "std::nullopt";
 }
 
 std::string criticality_text(const method_traits& traits) {
@@ -114,13 +118,13 @@ std::string idle_timeout_expression(const method_traits& traits) {
 constexpr auto table = std::to_array<declared_trait>({
     {"idempotency", "idempotency", 0xa3b5c8f1d2e49607, read_enum<&method_traits::idempotency, idempotency, 3>,
      format_enum<&method_traits::idempotency>, idempotency_expression},
-    {"hedge", "hedge", 0x8f2d6b1e4c7a9503, read_switch<&method_traits::hedge>,
+    {"hedge", "hedge", 0x8f2d6b1e4c7a9503, read_switch<&method_traits::hedge, hedging>,
      [](const auto& traits) { return on_or_off(traits.hedge); },
      [](const auto& traits) { return qualified("hedging", on_or_off(traits.hedge)); }},
-    {"hedgeOnStall", "hedge_on_stall", 0x9c41e7d2b5a06f83, read_switch<&method_traits::hedge_on_stall>,
-     [](const auto& traits) { return on_or_off(traits.hedge_on_stall); },
-     [](const auto& traits) { return qualified("stall_hedging", on_or_off(traits.hedge_on_stall)); }},
-    {"longPoll", "is_long_poll", 0xd3a17c5e90b4f268, read_switch<&method_traits::is_long_poll>,
+    {"hedgeOnStall", "hedge_on_stall", 0x9c41e7d2b5a06f83,
+     read_switch<&method_traits::hedge_on_stall, stall_hedging>,
+     [](const auto& traits) { return on_or_off(traits.hedges_on_stall()); }, stall_hedging_expression},
+    {"longPoll", "is_long_poll", 0xd3a17c5e90b4f268, read_switch<&method_traits::is_long_poll, bool>,
      long_poll_text, long_poll_text},
     {"criticality", "criticality", 0xe6a4d3c2b1f09785,
      read_enum<&method_traits::criticality, criticality, criticality_count>, criticality_text,

@@ -45,7 +45,7 @@ struct method_policy {
   /// Overrides the settings that the IDL has declared. Hedging stays off for a method that does not allow it.
   void apply_to(method_traits& traits) const {
     traits.timeout = timeout.value_or(traits.timeout);
-    traits.hedge_on_stall = hedge_on_stall.value_or(traits.hedge_on_stall);
+    if (hedge_on_stall) traits.hedge_on_stall = hedge_on_stall;
     traits.hedge = hedge.value_or(traits.hedge);
     if (!validate(traits)) traits.hedge = hedging::off;
   }

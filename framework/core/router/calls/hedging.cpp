@@ -53,11 +53,28 @@ hedge_plan pick_within_budget(const call_state& call, service_state& service, co
   return {.replica = picked};
 }
 
+/// Returns the method's `latency`, stretched for a call whose stated cost is above the method's usual one.
+duration for_cost_of(const call_state& call, const service_state& service, duration latency) {
+  if (call.spec.cost == rpc::no_cost) return latency;
+  const double factor = call.spec.cost / service.replicas.round_trip(call.group()).work;
+  return std::chrono::duration_cast<duration>(latency * std::max(factor, 1.));
+}
+
+duration p99_of(const call_state& call, const service_state& service) {
+  return for_cost_of(call, service, service.replicas.round_trip(call.group()).p99);
+}
+
 /// Returns the longest wait before an attempt without a response is hedged. This is a third of the time to
 /// the deadline, so that the second attempt still has time to finish. The result is never below the method's
 /// p99 latency, so that normal calls are not hedged.
 duration max_stall_delay(const call_state& call, duration p99, time_point since) {
   return std::max((call.spec.deadline - since) / 3, std::max(p99, timer_wheel::tick));
+}
+
+bool is_hedged_on_stall(const call_state& call) {
+  const auto& traits = call.spec.traits;
+  return traits.hedges_on_stall() && retry::may_overlap(traits.idempotency) && !traits.is_long_poll &&
+         !call.has_owner();
 }
 
 /// A replica cannot warm up if its slow calls are cancelled, so they are hedged only after `max_stall_delay`.
@@ -69,10 +86,10 @@ bool is_warming_up(const attempt_state& state, const service_state& service, tim
 
 duration stall_delay(const options& settings, const call_state& call, const service_state& service,
                      time_point since) {
-  const duration p99 = service.replicas.round_trip(call.group()).p99;
+  const duration p99 = p99_of(call, service);
   const duration baseline =
       p99 > 0s ? std::chrono::duration_cast<duration>(p99 * settings.stall_hedge_p99_multiplier)
-               : settings.default_stall_hedge_delay;
+               : for_cost_of(call, service, settings.default_stall_hedge_delay);
   return std::min(std::max(baseline, settings.min_stall_hedge_delay), max_stall_delay(call, p99, since));
 }
 
@@ -81,8 +98,7 @@ bool is_slow_work(const call_state& call, const service_state& service, duration
     const attempt_state& state = call.states[i];
     if (!state.in_flight) continue;
     const time_point started = call.records[i].started;
-    if (now - started >= max_stall_delay(call, service.replicas.round_trip(call.group()).p99, started))
-      return false;
+    if (now - started >= max_stall_delay(call, p99_of(call, service), started)) return false;
     if (is_warming_up(state, service, now)) continue;
     if (!is_replica_present(state, service) ||
         !service.replicas.is_keeping_up(state.picked.replica, call.group(), threshold, now))
@@ -94,7 +110,7 @@ bool is_slow_work(const call_state& call, const service_state& service, duration
 bool had_enough_time(const call_state& call, std::size_t attempt, const service_state& service,
                      time_point now) {
   const attempt_state& state = call.states[attempt];
-  const duration p99 = service.replicas.round_trip(call.group()).p99;
+  const duration p99 = p99_of(call, service);
   if (p99 <= 0s || !is_replica_present(state, service)) return false;
   const duration queue_time = service.replicas.queue_time(state.picked.replica, call.group());
   return now - call.records[attempt].started >= 2 * std::max(p99, queue_time);
@@ -102,14 +118,11 @@ bool had_enough_time(const call_state& call, std::size_t attempt, const service_
 
 hedge_check first_hedge_check(const options& settings, const call_state& call, const service_state& service,
                               time_point now) {
-  if (call.has_owner() || call.spec.traits.is_long_poll) return {};
-  if (!retry::may_overlap(call.spec.traits.idempotency) ||
-      call.spec.traits.hedge_on_stall == rpc::stall_hedging::off)
-    return {};
+  if (!is_hedged_on_stall(call)) return {};
   const time_point stall_time = now + stall_delay(settings, call, service, now);
   if (call.spec.traits.hedge == rpc::hedging::off || call.hedge == call_state::hedge::decided)
     return {stall_time};
-  const duration p95 = service.replicas.round_trip(call.group()).p95;
+  const duration p95 = for_cost_of(call, service, service.replicas.round_trip(call.group()).p95);
   if (p95 <= 0s || now + p95 >= stall_time) return {stall_time};
   return {now + p95, true};
 }
@@ -142,6 +155,10 @@ hedge_plan plan_hedge(const options& settings, call_state& call, service_state& 
       pick_within_budget(call, service, nodes, random, now, service.split.group_of(first->picked.replica));
   if (plan.replica) service.hedges.spend(now);
   return plan;
+}
+
+bool may_hedge_stall(const call_state& call, const node_table& nodes) {
+  return is_hedged_on_stall(call) || !has_responsive_attempt(call, {}, nodes);
 }
 
 bool needs_stall_hedge(const call_state& call, node_id node, const node_table& nodes) {

@@ -23,6 +23,7 @@ namespace troupe::router {
 /// and hedged. The delay is `stall_hedge_p99_multiplier` times the method's p99 latency
 /// (`default_stall_hedge_delay` if the p99 is unknown), and at least `min_stall_hedge_delay`. It is then
 /// capped at a third of the time from `since` to the deadline, but the cap is never below the p99 or 1 ms.
+/// Here and below, the percentiles grow with a call's stated cost if that is above the method's mean.
 duration stall_delay(const options& settings, const call_state& call, const service_state& service,
                      time_point since);
 
@@ -68,6 +69,10 @@ hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_s
 /// most once per RPC. REQUIRES: an attempt is in flight.
 hedge_plan plan_hedge(const options& settings, call_state& call, service_state& service,
                       const node_table& nodes, random_source& random, time_point now);
+
+/// Returns false if the call must keep waiting, however slow it is. A method without stall hedging still
+/// fails over from unresponsive nodes, but that must not start its hedging.
+bool may_hedge_stall(const call_state& call, const node_table& nodes);
 
 /// Returns true if the call needs a hedged attempt because `node` has stopped responding. That is the case if
 /// the call is safe to hedge, and has no attempt in flight on any other responsive node.

@@ -203,6 +203,10 @@ void router_core::on_probe_response(node_id node, service_ref service, const rpc
 // --- Hedging ----------------------------------------------------------------------------------------
 
 void router_core::check_stalled(call_state& call, time_point now, actions& out) {
+  if (!may_hedge_stall(call, peers_.nodes())) {
+    call.wake_at = never;
+    return arm_timer(call);
+  }
   const service_state& service = service_of(call);
   const duration stall_threshold = stall_delay(settings_, call, service, now);
   if (is_slow_work(call, service, stall_threshold, now)) {

@@ -91,7 +91,8 @@ TEST_CASE("a trait is formatted as display text and as a C++ expression") {
   CHECK(trait("idempotency").expression(declared) == "::troupe::rpc::idempotency::read_only");
   CHECK(trait("hedge").format(declared) == "on");
   CHECK(trait("hedge").expression(declared) == "::troupe::rpc::hedging::on");
-  CHECK(trait("hedgeOnStall").format(declared) == "on");
+  CHECK(trait("hedgeOnStall").format({.idempotency = idempotency::read_only}) == "on");
+  CHECK(trait("hedgeOnStall").format({.idempotency = idempotency::idempotent}) == "off");
   CHECK(trait("hedgeOnStall").expression({.hedge_on_stall = stall_hedging::off}) ==
         "::troupe::rpc::stall_hedging::off");
   CHECK(trait("criticality").format(declared) == "critical");

@@ -10,7 +10,7 @@ TEST_CASE("by default a method is non-idempotent and not hedged and times out af
   const method_traits defaults;
   CHECK(defaults.idempotency == idempotency::none);
   CHECK(defaults.hedge == hedging::off);
-  CHECK(defaults.hedge_on_stall == stall_hedging::on);
+  CHECK(!defaults.hedge_on_stall);
   CHECK_FALSE(defaults.criticality);
   CHECK(defaults.timeout == 1s);
   CHECK(validate(defaults));

@@ -84,7 +84,7 @@ TEST_CASE("a handler's error message is recorded in a bounded and escaped form")
 TEST_CASE("the record of a call distinguishes a hedge from a retry") {
   router_fixture fixture;
   fixture.connect_nodes(2);
-  const auto call = fixture.start_call(rpc::idempotency::idempotent, 2s);
+  const auto call = fixture.start_call(rpc::idempotency::read_only, 2s);
   const auto first = fixture.last<send_attempt>();
   fixture.advance(1500ms);
   REQUIRE(fixture.sent_count() == 2);

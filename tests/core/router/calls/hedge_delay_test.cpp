@@ -76,6 +76,21 @@ TEST_CASE("the stall delay of a measured method is a multiple of its p99 latency
   CHECK(fixture.current_stall_delay() <= 60ms);
 }
 
+TEST_CASE("the hedge delays grow with a call's stated cost") {
+  timing_fixture fixture;
+  fixture.warm_up();
+  fixture.set_call(rpc::idempotency::read_only, rpc::hedging::on, 30s);
+  const auto usual = fixture.current_stall_delay();
+  fixture.call.spec.cost = .25f;
+  CHECK(fixture.current_stall_delay() == usual);
+  fixture.call.spec.cost = 60;
+  CHECK(fixture.current_stall_delay() == 60 * usual);
+  CHECK(fixture.first_check().time >= fixture.now + 600ms);
+  // A third of the timeout would be less than the time that the call needs.
+  fixture.call.spec.deadline = fixture.now + 900ms;
+  CHECK(fixture.current_stall_delay() >= 600ms);
+}
+
 TEST_CASE("a hedge check is scheduled after the stall delay unless the call is non-idempotent") {
   timing_fixture fixture;
   fixture.set_call(rpc::idempotency::none, rpc::hedging::on, 30s);

@@ -35,11 +35,10 @@ void warm_up(router_fixture& fixture, int calls = 300, const rpc::load_report* l
 
 // --- Stall hedges -------------------------------------------------------------------------------------
 
-TEST_CASE(
-    "a stalled idempotent attempt gets one stall hedge on another replica and the first response wins") {
+TEST_CASE("a stalled read gets one stall hedge on another replica and the first response wins") {
   router_fixture fixture;
   fixture.connect_nodes(3);
-  const call_id call = fixture.start_call(idempotency::idempotent, 3s);
+  const call_id call = fixture.start_call(idempotency::read_only, 3s);
   const auto first = fixture.last<send_attempt>();
   fixture.advance(999ms);
   CHECK(fixture.sent_count() == 1);
@@ -81,7 +80,7 @@ TEST_CASE(
 TEST_CASE("a call whose stall hedge also stalls gets a third attempt but not a fourth") {
   router_fixture fixture;
   fixture.connect_nodes(5);
-  const call_id call = fixture.start_call(idempotency::idempotent, 4s);
+  const call_id call = fixture.start_call(idempotency::read_only, 4s);
   fixture.advance(3500ms);
   REQUIRE(fixture.sent_count() == 3);
   const auto sent = fixture.all<send_attempt>();
@@ -98,7 +97,7 @@ TEST_CASE("hedges stop while calls stall at all replicas, and resume after the r
   const auto count_hedges_of_stalled_calls = [&](int calls) {
     const auto before = fixture.core.stats().stall_hedges;
     for (int i = 0; i < calls; ++i) {
-      fixture.start_call(idempotency::idempotent, 3s);
+      fixture.start_call(idempotency::read_only, 3s);
       fixture.advance(20ms);
     }
     return fixture.core.stats().stall_hedges - before;
@@ -116,7 +115,7 @@ TEST_CASE("a slow call is not hedged while its replica keeps responding to other
   const rpc::load_report normal_load{
       .in_flight = 2, .caller_in_flight = 2, .workers = 1, .recent = {.service_time = 10ms}};
   warm_up(fixture, 300, &normal_load);
-  fixture.start_call(idempotency::idempotent, 9s);
+  fixture.start_call(idempotency::read_only, 9s);
   const auto slow_attempt = fixture.last<send_attempt>();
   fixture.out.clear();
   const auto serve_other_calls = [&](duration length) {
@@ -147,12 +146,12 @@ TEST_CASE("the stall hedge delay follows the measured p99 between 20 ms and a th
     router_fixture fixture;
     fixture.connect_nodes(2);
     for (int i = 0; i < 200; ++i) {
-      fixture.start_call(idempotency::idempotent, 10s);
+      fixture.start_call(idempotency::read_only, 10s);
       fixture.advance(latency);
       fixture.respond(fixture.last<send_attempt>().attempt);
       fixture.out.clear();
     }
-    fixture.start_call(idempotency::idempotent, timeout);
+    fixture.start_call(idempotency::read_only, timeout);
     const time_point start = fixture.now;
     while (fixture.sent_count() == 1) {
       fixture.now = fixture.core.next_deadline();
@@ -171,7 +170,7 @@ TEST_CASE("the stall hedge delay follows the measured p99 between 20 ms and a th
 TEST_CASE("an overdue call with two attempts on an unresponsive node ends once") {
   router_fixture fixture;
   fixture.connect_nodes(1);
-  (void)fixture.start_call(idempotency::idempotent, 3s);
+  (void)fixture.start_call(idempotency::read_only, 3s);
   node_view restarted = fixture.view(1);
   ++restarted.self.epoch.value;
   fixture.update_node(restarted);
@@ -219,6 +218,30 @@ TEST_CASE("a method that disables stall hedging is hedged only if its replica be
   CHECK(fixture.sent_count() == 2);
 }
 
+TEST_CASE("an idempotent write is hedged only on request") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  auto write = fixture.spec(idempotency::idempotent, 10s);
+  std::size_t attempts = 2;
+  SUBCASE("by default") { attempts = 1; }
+  SUBCASE("with hedgeOnStall") { write.traits.hedge_on_stall = rpc::stall_hedging::on; }
+  SUBCASE("with hedge") { write.traits.hedge = hedging::on; }
+  fixture.core.begin(write, fixture.now, fixture.out);
+  fixture.advance(1500ms);
+  CHECK(fixture.sent_count() == attempts);
+}
+
+TEST_CASE("an idempotent write fails over from a frozen replica, and is not hedged after that") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  fixture.start_call(idempotency::idempotent, 10s);
+  fixture.core.on_keepalive_timeout(fixture.last<send_attempt>().to, fixture.now, fixture.out);
+  fixture.advance(5s);
+  CHECK(fixture.sent_count() == 2);
+  fixture.core.on_keepalive_timeout(fixture.last<send_attempt>().to, fixture.now, fixture.out);
+  CHECK(fixture.sent_count() == 3);
+}
+
 TEST_CASE("a call continues without a stall hedge if the retry budget is exhausted") {
   options config;
   config.retry_tuning.initial_budget = 0;
@@ -226,7 +249,7 @@ TEST_CASE("a call continues without a stall hedge if the retry budget is exhaust
   config.retry_tuning.budget_per_second = 0;
   router_fixture fixture(config);
   fixture.connect_nodes(2);
-  fixture.start_call(idempotency::idempotent, 3s);
+  fixture.start_call(idempotency::read_only, 3s);
   fixture.advance(2s);
   CHECK(fixture.sent_count() == 1);
   CHECK(fixture.core.stats().budget_exhausted > 0);
@@ -238,7 +261,7 @@ TEST_CASE("a call continues without a stall hedge if the retry budget is exhaust
 TEST_CASE("a stall hedge is deferred until another replica is available") {
   router_fixture fixture;
   fixture.connect_nodes(1);
-  fixture.start_call(idempotency::idempotent, 6s);
+  fixture.start_call(idempotency::read_only, 6s);
   fixture.advance(3s);
   CHECK(fixture.sent_count() == 1);
   fixture.add_node(2);
