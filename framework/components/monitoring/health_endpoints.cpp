@@ -9,6 +9,7 @@
 #include "base/admin_services.hpp"
 #include "membership/gossip_actor.hpp"
 #include "monitoring/metrics.hpp"
+#include "node/admin/node_health.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe::monitoring {
@@ -20,31 +21,6 @@ constexpr duration stuck_poll_interval = 10ms;
 
 error event_loop_stuck() {
   return {code::unavailable, "this node's event loop is stuck; look for a handler that blocks it"};
-}
-
-/// Succeeds if `node` has joined its cluster, is in `ready` mode and has no service that is stuck,
-/// starting or not ready. A service that has lost its actor store does not count, because a store outage
-/// would then remove all nodes from a load balancer at once. A service that has refused its store does count.
-result<void> node_readiness(const membership::gossip_actor::report& view, const managed_node& node) {
-  const auto& name = node.shared->name;
-  if (!view.joined || view.awaits_full_list)
-    return view.join_error ? *view.join_error
-                           : error{code::unavailable, "this node has not joined its cluster yet"};
-  for (const auto& member : view.members) {
-    if (member.name != name) continue;
-    if (member.mode != membership::mode::ready)
-      return error{code::unavailable, "node " + name + " is " + std::string(to_string(member.mode))};
-    for (const auto& service : member.registration.services) {
-      const auto health = node.health.get(service.name);
-      if (health.status.state != ready_state::ready && !health.has_lost_store)
-        return error{code::unavailable,
-                     "service " + service.name + " on node " + name + " is " + health.status.describe()};
-      if (service.stuck)
-        return error{code::unavailable, "service " + service.name +
-                                            " is stuck (it has work but makes no progress) on node " + name};
-    }
-  }
-  return {};
 }
 
 error no_live_replica(const std::string& service) {
@@ -85,7 +61,11 @@ bool health_endpoints::is_probe(std::string_view path) {
 }
 
 task<> health_endpoints::serve_probe(http::client_request& request, std::string_view path) {
-  if (path == "/live") co_return request.send({200, R"({"status":"live"})"});
+  if (path == "/live") {
+    const auto liveness = check_live(node_);
+    co_return liveness ? request.send({200, R"({"status":"live"})"})
+                       : send_unavailable(request, liveness.error());
+  }
   const auto separator = path.find('/', 1);
   const std::string service(separator == std::string_view::npos ? "" : path.substr(separator + 1));
   if (path.ends_with('/'))
@@ -97,6 +77,8 @@ task<> health_endpoints::serve_probe(http::client_request& request, std::string_
 
 task<> health_endpoints::serve_metrics(http::client_request& request) {
   constexpr std::size_t snapshot_bytes = 256u << 10;
+  if (const auto liveness = check_live(node_); !liveness)
+    co_return send_unavailable(request, liveness.error());
   if (const auto admitted = request.admit(http::request_kind::call, snapshot_bytes); !admitted)
     co_return request.fail(admitted.error());
   const auto pending = http::await_callback<node_snapshot>(std::bind_front(take_snapshot, std::ref(node_)));
@@ -135,12 +117,8 @@ task<result<void>> health_endpoints::check(condition wanted, const std::string& 
 task<result<void>> health_endpoints::query_node(condition wanted, const std::string& service) {
   // The first loop responds to the queries below even if another loop is stuck. `check` then times out here.
   while (time_until_stuck() < duration::zero()) co_await sleep(stuck_poll_interval);
-  if (const auto& config = node_.options.gateway;
-      service.empty() && !config.listen.empty() && config.jwt.is_enabled() && !node_.has_jwt_keys)
-    co_return error{code::unavailable,
-                    "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
   const auto view = co_await http::inspect_membership(node_);
-  if (service.empty()) co_return node_readiness(view, node_);
+  if (service.empty()) co_return check_ready(node_, view);
   if (!std::ranges::binary_search(live_service_names(view.members), service))
     co_return no_live_replica(service);
   co_return wanted == condition::live ? result<void>() : service_readiness(view.members, service);

@@ -1,10 +1,10 @@
 // The endpoints for liveness probes, readiness probes and metrics scrapes:
 //
-//   GET /live               200 if the port responds at all
+//   GET /live               200 unless a service has been stuck for a minute
 //   GET /ready              200 if this node is a ready member or observer, and has no stuck service
 //   GET /live/shop.Cart     200 if the service has a live replica
 //   GET /ready/shop.Cart    200 if the service has a live replica that is ready and not stuck
-//   GET /metrics            this node's metrics, in the Prometheus text format
+//   GET /metrics            this node's metrics, in the Prometheus text format, if /live succeeds
 //
 // The monitoring port and the gateway's port both serve them.
 //

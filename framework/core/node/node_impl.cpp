@@ -323,7 +323,7 @@ void node_impl::create_server(net::owned_fd socket) {
               [channel = port](wire::frame response) { channel->post_local_response(std::move(response)); },
           .on_health_changed =
               [this](const std::string& service, const server::service_health& latest) {
-                health.set(service, latest);
+                health.set(service, latest, runtime::now());
                 hosted_->refresh(service);
               }});
 }

@@ -28,6 +28,7 @@
 #include "base/os/thread.hpp"
 #include "base/redaction.hpp"
 #include "node/admin/http_extensions.hpp"
+#include "node/admin/node_health.hpp"
 #include "node/config/environment.hpp"
 #include "node/config/missing_component.hpp"
 #include "node/node_access.hpp"
@@ -133,8 +134,13 @@ void trim_heap() {
 /// Meanwhile it feeds the systemd watchdog and trims the heap.
 void wait_for_stop_request(node_impl& running_node, systemd_notifier& notifier) {
   constexpr int trim_interval_seconds = 10, settling_seconds = 10;
+  bool was_live = true;
   for (int seconds = 1; !running_node.stopped(); ++seconds) {
-    notifier.feed_watchdog();
+    const auto liveness = check_live(running_node);
+    if (liveness) notifier.feed_watchdog();
+    if (std::exchange(was_live, static_cast<bool>(liveness)) && !liveness)
+      running_node.shared->log->error("failing the liveness probe and the watchdog: {}",
+                                      liveness.error().message);
     // By then, the other members have had time to start.
     if (seconds == settling_seconds) running_node.warn_about_unknown_services();
     timespec deadline{};
@@ -145,17 +151,19 @@ void wait_for_stop_request(node_impl& running_node, systemd_notifier& notifier) 
   }
 }
 
-/// Blocks until all services have started, and none is refused. Returns false if the node is asked to stop
-/// first, and leaves that request pending.
-bool wait_for_services(const node_impl& running_node) {
-  // A node learns of other versions by joining, but the first node of a cluster may not be able to join yet.
-  const auto join_deadline = runtime::now() + 5s;
-  while ((!running_node.hosted().has_joined() && runtime::now() < join_deadline) ||
-         !running_node.health.check_started()) {
+/// Blocks until `/ready` would succeed. Returns false if the node is asked to stop first, and leaves that
+/// request pending.
+bool wait_until_ready(node_impl& running_node) {
+  const auto is_ready = std::make_shared<std::atomic<bool>>(false);
+  for (; !*is_ready; runtime::sleep_for(20ms)) {
     int stop_requests = 0;
     ::sem_getvalue(&stop_requested, &stop_requests);
+    const std::lock_guard lock(running_node.hosting_mutex);
     if (stop_requests > 0 || running_node.stopped()) return false;
-    runtime::sleep_for(5ms);
+    // Waiting for the reply would keep a node with a blocked event loop from stopping.
+    running_node.gossip().inspect([&running_node, is_ready](const membership::gossip_actor::report& view) {
+      *is_ready = static_cast<bool>(check_ready(running_node, view));
+    });
   }
   return true;
 }
@@ -227,7 +235,7 @@ int serve_until_stopped(const char* program, command_line parsed, const std::vec
   handle_stop_signals();  // again, in case setup has replaced the handlers
   next_signal_drains = true;
   running_node.mark_ready();
-  if (wait_for_services(impl))
+  if (systemd_notifier::is_enabled() && wait_until_ready(impl))
     if (const auto notified = systemd_notifier::notify_ready(); !notified)
       impl.shared->log->warn("{}; the service must be allowed to use that socket", notified.error().message);
   wait_for_stop_request(impl, notifier);

@@ -51,6 +51,8 @@ bool is_watchdog_enabled() {
 systemd_notifier::systemd_notifier(std::function<void(std::function<void()>)> post)
     : post_(std::move(post)), has_watchdog_(is_watchdog_enabled()) {}
 
+bool systemd_notifier::is_enabled() { return !getenv_or_empty("NOTIFY_SOCKET").empty(); }
+
 result<void> systemd_notifier::notify_ready() { return send_notification("READY=1"); }
 
 void systemd_notifier::notify_stopping() { (void)send_notification("STOPPING=1"); }

@@ -18,6 +18,7 @@ class systemd_notifier {
   /// `post` schedules a function on the event loop.
   explicit systemd_notifier(std::function<void(std::function<void()>)> post);
 
+  static bool is_enabled();
   /// Returns an error if the notification cannot be sent. The other notifications use the same socket, and
   /// ignore errors.
   static result<void> notify_ready();

@@ -17,7 +17,8 @@ constexpr std::array server_option_table = {
     option_of<&server_options::stuck_timeout>(
         "stuck_timeout", between(1s, 24h),
         "A service that has work but makes no progress for this long is reported as stuck, and its node is "
-        "reported as not ready. Raise it if handlers block or compute for longer without a co_await."),
+        "reported as not ready. After 12 times as long, it fails its liveness probe and systemd's watchdog. "
+        "Raise it if handlers block or compute for longer without a co_await."),
     option_of<&server_options::max_blocking_threads>(
         "max_blocking_threads", between(1, 10'000),
         "The maximum number of threads that run on_thread jobs, shared by all services of the node. Threads "

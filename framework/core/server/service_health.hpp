@@ -13,14 +13,21 @@
 
 #include <troupe/member.hpp>
 #include <troupe/result.hpp>
+#include <troupe/time.hpp>
 
 namespace troupe::server {
 
 /// Whether a service, or one of its instances, accepts requests.
 struct readiness_status {
   ready_state state = ready_state::ready;
-  std::string reason;  // may be empty
+  std::string reason;               // may be empty
+  bool has_exception_text = false;  // in `reason`
 
+  /// Returns the status for a reader who may not see exceptions.
+  readiness_status redacted() const {
+    return has_exception_text ? readiness_status{state, "it has failed, and the node's log has the cause"}
+                              : *this;
+  }
   /// Returns a phrase such as "not ready: the database is down".
   std::string describe() const {
     return std::string(to_string(state)) + (reason.empty() ? "" : ": " + reason);
@@ -40,9 +47,11 @@ struct service_health {
 /// schema and the health of its actor store. Thread-safe.
 class service_health_table {
  public:
-  void set(const std::string& service, service_health health) {
+  void set(const std::string& service, service_health health, time_point now) {
     const std::lock_guard lock(mutex_);
-    services_[service].reported = std::move(health);
+    auto& known = services_[service];
+    known.stuck_since = health.stuck ? std::min(known.stuck_since, now) : never;
+    known.reported = std::move(health);
   }
   /// Sets why a virtual actor service cannot use its store, or clears that if `reason` is empty. The service
   /// is `starting` until the reason is first cleared. Unlike the supervisor's reports, this does not make the
@@ -89,6 +98,13 @@ class service_health_table {
         return error{code::unavailable, "service " + name + " is " + health.status.describe()};
     return {};
   }
+  /// Returns the name of a service that has been reported as stuck ever since `time`, if there is one.
+  std::optional<std::string> find_stuck_since(time_point time) const {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [name, state] : services_)
+      if (state.stuck_since <= time) return name;
+    return std::nullopt;
+  }
 
  private:
   struct entry {
@@ -101,6 +117,7 @@ class service_health_table {
     }
 
     service_health reported;
+    time_point stuck_since = never;
     readiness_status schema_status;
     std::optional<readiness_status> store_status;
     bool has_store = false, is_store_refused = false;

@@ -226,7 +226,7 @@ void supervisor::schedule_restart(hosted_service& service, service_instance& ins
     const auto guard = service.lock();
     instance.status = {};
     if (service.spec.has_start_hook)
-      instance.status = {ready_state::starting, "it last failed with: " + reason};
+      instance.status = {ready_state::starting, "it last failed with: " + reason, true};
     if (!has_running_actor(service)) service.admission.phase = phase::down;
   }
   shared_.log->error("service {} crashed ({}); restarting in {}", log_name(service), reason,

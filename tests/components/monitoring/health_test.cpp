@@ -110,6 +110,36 @@ TEST_CASE("the readiness probes fail with the reason while a service is starting
   CHECK(eventually([&] { return probed.is_ready(); }));
 }
 
+TEST_CASE("the readiness probe does not show the exception of a start hook") {
+  struct unstartable final : lab::AideService {
+    task<> on_start(context&) override {
+      throw std::runtime_error("the password is hunter2");
+      co_return;
+    }
+  };
+  probed_node probed({});
+  probed.server.host<unstartable>();
+  std::string reason;
+  CHECK(eventually([&] { return (reason = probed.get("/ready").body).find("failed") != std::string::npos; }));
+  CHECK(reason.find("hunter2") == std::string::npos);
+}
+
+TEST_CASE("the liveness probes fail while a service has been stuck for 12 times the stuck timeout" *
+          doctest::test_suite("slow")) {
+  probed_node probed({.runs_on = placement::thread});
+  const auto is_live = [&] {
+    return probed.get("/live").status == 200 && probed.get("/metrics").status == 200;
+  };
+  probed.block_one_handler();
+  REQUIRE(eventually([&] { return probed.is_reported_stuck(); }));
+  CHECK(is_live());
+  std::this_thread::sleep_for(11s);
+  CHECK(
+      eventually([&] { return probed.get("/live").status == 503 && probed.get("/metrics").status == 503; }));
+  probed.handler_state->release = true;
+  CHECK(eventually(is_live));
+}
+
 TEST_CASE("the gRPC probe for Kubernetes fails with the reason until the node is ready") {
   std::atomic<int> phase{1};
   probed_node probed({});

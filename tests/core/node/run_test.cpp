@@ -144,6 +144,48 @@ TEST_CASE("a program notifies systemd only after on_start has returned, and SIGT
   CHECK(started.status == 0);
 }
 
+TEST_CASE("a program does not report readiness to systemd while /ready would fail" *
+          doctest::test_suite("slow")) {
+  struct unready_service final : lab::AideService {
+    task<> on_start(context& ctx) override { co_return ctx.set_ready(false); }
+  };
+  const fake_systemd systemd;
+  auto options = lab::options_of("one");
+  duration patience = 500ms;
+  SUBCASE("it cannot join") { options.join = {"127.0.0.1:1"}, patience = 6s; }
+  SUBCASE("a service is not ready") {}
+  const auto child = run_in_child(options, [&](node& server) {
+    if (options.join.empty()) server.host<unready_service>();
+    std::thread([patience] { std::this_thread::sleep_for(patience), ::kill(::getpid(), SIGTERM); }).detach();
+  });
+  CHECK(child.status == 0);
+  for (auto message = systemd.receive(); !message.empty(); message = systemd.receive())
+    CHECK(message != "READY=1");
+}
+
+TEST_CASE("a program stops feeding the watchdog if a service stays stuck, and keeps running" *
+          doctest::test_suite("slow")) {
+  const fake_systemd systemd;
+  auto options = lab::options_of("one");
+  options.server.stuck_timeout = 1s;
+  const auto child = run_in_child(options, [&](node& server) {
+    const auto state = std::make_shared<lab::bench_state>();
+    lab::host_bench(server, state, {.runs_on = placement::thread});
+    std::thread([&systemd, state, bench = server.client<lab::Bench>()] {
+      systemd.wait_for("READY=1");
+      bench.block(lab::bench::until_released).then([](auto) {});
+      for (bool was_fed = true; was_fed;) {
+        std::this_thread::sleep_for(3s);
+        for (was_fed = false; !systemd.receive().empty();) was_fed = true;
+      }
+      state->release = true;
+      systemd.wait_for("WATCHDOG=1");
+      ::kill(::getpid(), SIGTERM);
+    }).detach();
+  });
+  CHECK(child.status == 0);
+}
+
 TEST_CASE("a program notifies systemd with the messages READY=1, WATCHDOG=1 and STOPPING=1") {
   const fake_systemd systemd;
   const auto child = run_in_child(lab::options_of("one"), [&](node&) {

@@ -95,7 +95,7 @@ The container of a Troupe node: a service's program, the gateway, or the sidecar
     timeoutSeconds: 2
     failureThreshold: 2  # fails within minReadySeconds, so a pod that is ready only briefly does not advance a rollout
   livenessProbe:
-    httpGet: {path: /metrics, port: 9100}  # unlike /live, this fails if an event loop is blocked
+    httpGet: {path: /metrics, port: 9100}  # unlike /live, this also fails if an event loop is blocked
     timeoutSeconds: 5
   volumeMounts:
     - {name: troupe-secrets, mountPath: /etc/troupe/secrets, readOnly: true}

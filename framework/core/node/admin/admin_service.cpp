@@ -46,6 +46,17 @@ auto await_calls(managed_node& node, const auto& select) {
       [&](auto done) { node.router().list_calls(select, done); });
 }
 
+/// A direct caller without an identity has the cluster key, and therefore all of an operator's rights.
+bool is_operator(const context& ctx) {
+  const auto* const caller = ctx.peer_identity();
+  return caller != nullptr ? caller->kind == principal_kind::human_operator : ctx.forwarded_by().empty();
+}
+
+std::string unready_reason(const managed_node& node, std::string_view service, bool is_for_operator) {
+  const auto status = node.health.get(service).status;
+  return is_for_operator ? status.reason : status.redacted().reason;
+}
+
 duration fault_delay(std::uint64_t micros) {
   return std::chrono::microseconds(std::min(micros, to_micros(1min)));
 }
@@ -97,14 +108,14 @@ task<> admin_service::node(context&, NodeParams::Reader, NodeResults::Builder re
   co_return;
 }
 
-task<> admin_service::members(context&, MembersParams::Reader, MembersResults::Builder results) {
+task<> admin_service::members(context& ctx, MembersParams::Reader, MembersResults::Builder results) {
   const auto report = co_await await_members(node_);
   auto list = results.initMembers(count_of(report.members));
   write_list(list, report.members, write_member, report.members, runtime::now());
   for (auto member : list)
     if (member.getId() == node_.shared->self.node().value)
       for (auto unready : member.getUnreadyServices())
-        unready.setReason(node_.health.get(unready.getName().cStr()).status.reason);
+        unready.setReason(unready_reason(node_, unready.getName().cStr(), is_operator(ctx)));
   const auto& failures = report.seed_failures;
   write_list(results.initSeeds(count_of(failures)), failures, [](auto seed, const auto& failure) {
     seed.setAddress(to_string(failure.first));
@@ -115,13 +126,9 @@ task<> admin_service::members(context&, MembersParams::Reader, MembersResults::B
 task<> admin_service::services(context& ctx, ServicesParams::Reader, ServicesResults::Builder results) {
   const auto reports = co_await await_callback<std::vector<server::server_actor::report>>(
       [this](auto on_result) { node_.server().inspect(std::move(on_result)); });
-  // A direct caller without an identity has the cluster key, and therefore all of an operator's rights.
-  const auto* const caller = ctx.peer_identity();
-  const bool is_operator =
-      caller != nullptr ? caller->kind == principal_kind::human_operator : ctx.forwarded_by().empty();
   const auto& hosted = reports.front().services;
   write_services(results.initServices(count_of(hosted)), hosted,
-                 is_operator ? store_error::shown : store_error::hidden);
+                 is_operator(ctx) ? store_error::shown : store_error::hidden);
 }
 
 task<> admin_service::describe(context& ctx, DescribeParams::Reader params,
@@ -355,7 +362,7 @@ void admin_service::write_services(capnp::List<admin::ServiceInfo>::Builder list
     list[i].setName(hosted[i].name);
     list[i].setInterfaceId(hosted[i].interface_id);
     list[i].setPlacement(std::string(to_string(hosted[i].runs_on)));
-    list[i].setUnreadyReason(node_.health.get(hosted[i].name).status.reason);
+    list[i].setUnreadyReason(unready_reason(node_, hosted[i].name, detail == store_error::shown));
     for (const auto* const extension : node_.extensions()) {
       const auto problem = extension->store_problem_of(hosted[i].name, detail);
       if (!problem) continue;
