@@ -39,21 +39,20 @@ actor_runtime::actor_runtime(const runtime_options& options)
                       ? nullptr
                       : std::make_unique<actor_system>(options.pool_threads, options.configure_caf)),
       system_(own_system_ ? *own_system_ : current_simulation()->actors()),
+      computing_threads_({options.pool_threads, options.blocking.log_error}),
       blocking_threads_(options.blocking) {
-  const auto submit_to_workers = [this](std::function<void()> job) {
-    run_on_pool(std::move(job));
-    return result<void>();
-  };
-  const auto submit_blocking = [this](std::function<void()> job) {
-    if (has_threads()) return blocking_threads_.submit(std::move(job));
-    loop().post(std::move(job));
-    return result<void>();
+  const auto submit_to = [this](os::thread_pool& threads) {
+    return [this, &threads](std::function<void()> job) {
+      if (has_threads()) return threads.submit(std::move(job));
+      loop().post(std::move(job));
+      return result<void>();
+    };
   };
   worker_pool_ = std::make_shared<job_pool>(
-      job_pool{std::make_shared<semaphore>(options.pool_threads), submit_to_workers});
+      job_pool{std::make_shared<semaphore>(options.pool_threads), submit_to(computing_threads_)});
   blocking_pool_ =
       std::make_shared<job_pool>(job_pool{std::make_shared<semaphore>(options.blocking.max_threads),
-                                          submit_blocking, options.max_blocking_queue_size});
+                                          submit_to(blocking_threads_), options.max_blocking_queue_size});
   const auto done = std::make_shared<std::promise<void>>();
   work_done_ = done->get_future();
   weak_work_token_ = work_token_ = std::shared_ptr<void>(this, [done](void*) { done->set_value(); });
@@ -99,12 +98,6 @@ void actor_runtime::start_on_pool(const std::shared_ptr<pinned_actor>& actor, co
   });
 }
 
-void actor_runtime::run_on_pool(std::function<void()> work) {
-  pool().post([token = weak_work_token_.lock(), work = std::move(work)]() mutable {
-    std::exchange(work, nullptr)();
-  });
-}
-
 std::shared_ptr<run_queue> actor_runtime::make_run_queue(net::event_loop* own_loop) {
   auto queue = run_queue::make(own_loop != nullptr ? *own_loop : loop(run_queue_count_++ % loops_.size()));
   queue->worker_pool = worker_pool_;
@@ -113,6 +106,7 @@ std::shared_ptr<run_queue> actor_runtime::make_run_queue(net::event_loop* own_lo
 }
 
 void actor_runtime::stop() {
+  computing_threads_.stop();
   blocking_threads_.stop();
   work_token_.reset();
   if (work_done_.valid()) block_on(std::move(work_done_));

@@ -85,9 +85,6 @@ class actor_runtime {
     return actor;
   }
 
-  /// Runs `work` on the worker pool. `work` must not block. An exception aborts the process.
-  void run_on_pool(std::function<void()> work);
-
   /// Creates the run queue of an actor that runs coroutines, with this runtime's pools for `on_pool` and
   /// `on_thread`. Unless `own_loop` is given, successive queues use successive event loops.
   std::shared_ptr<run_queue> make_run_queue(net::event_loop* own_loop = nullptr);
@@ -105,18 +102,19 @@ class actor_runtime {
   static std::size_t destroy_shared(std::unique_ptr<actor_runtime> shared);
 
  private:
-  /// Discards the queued blocking jobs, waits for all other jobs and for the actors, and stops the loops.
+  /// Discards the queued jobs, waits for all other jobs and for the actors, and stops the loops.
   void stop();
 
   std::vector<std::unique_ptr<net::event_loop>> loops_;
   std::unique_ptr<actor_system> own_system_;  // null in a simulation
   actor_system& system_;
   scheduler_lag_monitor lag_monitor_;
-  os::thread_pool blocking_threads_;
+  /// Jobs of `on_pool` have threads of their own, because on the worker pool they would starve the handlers.
+  os::thread_pool computing_threads_, blocking_threads_;
   std::shared_ptr<const job_pool> worker_pool_, blocking_pool_;
   std::atomic<std::size_t> run_queue_count_{0};
 
-  /// Each actor and each `run_on_pool` job holds a copy of `work_token_`, which it gets from
+  /// Each actor holds a copy of `work_token_`, which it gets from
   /// `weak_work_token_`. `work_done_` becomes ready when the last copy is gone.
   std::shared_ptr<void> work_token_;
   std::weak_ptr<void> weak_work_token_;

@@ -52,7 +52,7 @@ struct blocked_jobs {
 TEST_CASE("an uncaught exception on a framework thread is reported and aborts the process") {
   check_aborts("test thread", [](auto&) { os::start_thread("test thread", throw_test_error).join(); });
   check_aborts("event loop", [](auto& engine) { engine.loop().post([] { throw_test_error(); }); });
-  check_aborts("worker pool", [](auto& engine) { engine.run_on_pool(throw_test_error); });
+  check_aborts("worker pool", [](auto& engine) { engine.pool().post(throw_test_error); });
   check_aborts("thread for blocking work",
                [](auto& engine) { (void)engine.make_run_queue()->blocking_pool->submit(throw_test_error); });
 }

@@ -141,7 +141,8 @@ constexpr std::array node_option_table = {
         "usable core. If unset, the environment variable TROUPE_EVENT_LOOPS applies, or else 1."),
     option_of<&node_options::pool_threads>(
         "pool_threads", between(0, 256),
-        "The number of threads shared by the services whose hosting.runs_on is 'pool'. 0 means one for each "
+        "The number of threads shared by the services whose hosting.runs_on is 'pool', and the number of "
+        "on_pool jobs that run at once. 0 means one for each "
         "usable core, but at least 2. The CPU affinity and the cgroup's CPU limit determine the usable "
         "cores."),
     option_of<&node_options::max_memory_bytes>(

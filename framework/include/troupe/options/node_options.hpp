@@ -134,8 +134,9 @@ struct node_options {
   /// control of its own connections. 0 means one for each core that the process may use. If unset, the
   /// environment variable `TROUPE_EVENT_LOOPS` applies, or else 1. See framework/docs/guides/multicore.md.
   std::optional<std::size_t> event_loops;
-  /// The number of threads in the worker pool, which runs services and `on_pool` jobs. 0 means one for each
-  /// core that the process may use under its CPU affinity and its cgroup's CPU limit, but at least 2.
+  /// The number of threads in the worker pool, which runs services. As many others run `on_pool` jobs. 0
+  /// means one for each core that the process may use under its CPU affinity and its cgroup's CPU limit, but
+  /// at least 2.
   std::size_t pool_threads = 0;
   /// The memory budget that messages, streams, the gateway's connections and virtual actors share, from 1 MiB
   /// to the container's memory limit. 0 means 75% of that limit, or of the machine's memory. The budget does
