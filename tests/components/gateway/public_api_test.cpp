@@ -125,6 +125,19 @@ struct shop {
   troupe::node server{make_options()};
 };
 
+TEST_CASE("the idempotency key of an anonymous client must be long enough to be random") {
+  const shop cluster;
+  const auto place = [&](const std::string& key, const std::string& credentials) {
+    return raw_http::post(*cluster.server.gateway_address(), "/shop.Orders/place", R"({"item": "cup"})",
+                          {"Idempotency-Key: " + key, credentials, "Connect-Timeout-Ms: 20000"});
+  };
+  const auto refused = place("1", "Accept: */*");
+  CHECK(refused.status == 400);
+  CHECK(mentions(refused.body, "at least 16 characters"));
+  CHECK(place("8e03978e40d54a2c", "Accept: */*").status == 200);
+  CHECK(place("1", client_token).status == 200);
+}
+
 TEST_CASE("the annotation decides whether a method is exposed and gateway.expose decides for the others") {
   CHECK(exposed_methods<zero_copy::Stock>() == "");
   CHECK(exposed_methods<zero_copy::Stock>({"a.B.watch", "a.C.*"}) == "watch");

@@ -139,7 +139,7 @@ class Load:
     def _increment(self, name, client):
         """Each counter has one writer, so a write that is lost or repeated shows in the next response."""
         count = self.acknowledged[name] + 1
-        reply = client.call("/demo.Counter/increment", {"name": name}, {"Idempotency-Key": str(count)})
+        reply = client.call("/demo.Counter/increment", {"name": name}, {"Idempotency-Key": f"{count:016}"})
         self.acknowledged[name] = reply["count"]
         expect(reply["count"], count)
 

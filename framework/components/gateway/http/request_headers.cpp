@@ -158,6 +158,17 @@ result<call_options> parse_call_options(const http::header_list& headers, const 
   return parsed;
 }
 
+result<void> check_anonymous_key(const metadata_list& metadata) {
+  constexpr std::size_t min_bytes = 16;
+  for (const auto& [key, value] : metadata)
+    if (key == rpc::idempotency_key_metadata && !value.empty() && value.size() < min_bytes)
+      return {code::invalid_argument, "the Idempotency-Key of an anonymous client needs at least " +
+                                          std::to_string(min_bytes) + " characters, but has " +
+                                          std::to_string(value.size()) +
+                                          "; send a random value, such as a UUID"};
+  return {};
+}
+
 bool is_metadata_header(std::string_view name, const options& config) {
   if (name.starts_with(metadata_prefix))
     return is_allowed_metadata(name.substr(metadata_prefix.size()), config);

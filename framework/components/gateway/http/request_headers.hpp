@@ -50,6 +50,9 @@ enum class plain_metadata : bool { ignored, accepted };
 /// Returns `invalid_argument` if a header is malformed, or sets metadata that clients may not set.
 result<call_options> parse_call_options(const http::header_list& headers, const options& config,
                                         plain_metadata plain);
+/// Fails with `invalid_argument` if `metadata` has an idempotency key that is too short to be random. All
+/// anonymous clients share their keys, so one that guesses a key would get another's results.
+result<void> check_anonymous_key(const metadata_list& metadata);
 
 /// Returns true if the lowercase header `name` sets metadata that `gateway.allowed_metadata` lists.
 bool is_metadata_header(std::string_view name, const options& config);

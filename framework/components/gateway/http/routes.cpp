@@ -368,6 +368,8 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
             "; to call a method, POST its parameters as JSON to /SERVICE/METHOD, such as /shop.Cart/get"});
   auto settings = value_or_fail(parse_call_options(
       request.head().headers, config_, is_protobuf ? plain_metadata::accepted : plain_metadata::ignored));
+  if (caller.principal == principal_kind::anonymous && !caller.user)
+    succeed_or_fail(check_anonymous_key(settings.metadata));
   rpc::override_metadata(settings.metadata, caller.metadata);
   if (!config_.client_address_metadata.empty())
     rpc::override_metadata(settings.metadata,
