@@ -10,6 +10,7 @@
 
 #include <troupe/combinators.hpp>
 
+#include "api/handler_host.hpp"
 #include "server/incoming_request.hpp"
 #include "wire/message.hpp"
 
@@ -17,7 +18,7 @@ namespace troupe::attach {
 
 namespace {
 
-/// A larger message is converted on the worker pool, so that the event loop does not wait for it.
+/// A larger message is converted on another thread, so that the event loop does not wait for it.
 constexpr std::size_t max_inline_bytes = 64u << 10;
 constexpr duration max_silence_before_opening = 1s;
 constexpr std::size_t max_protobuf_bytes = std::numeric_limits<int>::max();
@@ -178,6 +179,8 @@ void forwarded_call::report_status() {
   const auto ended = call_.outcome();
   if (ended.is_from_server) copy_metadata(trailers_of(call_.stream()), &context::add_trailer);
   if (ended.is_message_public) return ctx_.fail(ended.status.code, ended.status.message);
+  if (ended.is_from_server && ended.status.code != code::ok)
+    detail::context_access::host(ctx_).report_private_failure(ctx_, ended.status.message);
   if (ended.status.code != code::ok)
     return request_.response.fail(server::failure(
         {.code = ended.status.code, .outcome = ended.outcome, .message = ended.status.message}));

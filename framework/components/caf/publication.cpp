@@ -7,6 +7,7 @@
 
 #include <caf/actor_pool.hpp>
 
+#include <troupe/detail/api/exception_message.hpp>
 #include <troupe/synchronization.hpp>
 
 #include "caf/status.hpp"
@@ -197,9 +198,11 @@ task<> outlast_actor(exit_watch_ptr watch) {
 task<> fail_request(context& ctx, exit_watch_ptr watch, std::optional<call_error> failure) {
   if (!failure || is_lost_promise(*failure)) {
     (void)co_await uninterruptible(with_timeout(exit_race_margin, watch->has_exited.wait()).result());
-    if (watch->has_exited.is_set())
-      co_return ctx.fail(error{is_crash(watch->reason) ? code::internal : code::unavailable,
-                               "the replica failed the request, because " + describe_exit(watch->reason)});
+    if (watch->has_exited.is_set()) {
+      const auto message = "the replica failed the request, because " + describe_exit(watch->reason);
+      if (is_crash(watch->reason)) throw private_error(code::internal, message);
+      co_return ctx.fail(error{code::unavailable, message});
+    }
   }
   const bool is_actors_own = failure->target.empty() && failure->is_message_public;
   is_actors_own ? ctx.fail(failure->code, failure->message, failure->details) : ctx.fail(*failure);

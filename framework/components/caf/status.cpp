@@ -67,8 +67,11 @@ call_error to_call_error(const caf::error& failure) {
   if (failure == caf::sec::unexpected_response)
     return make_call_error(code::internal,
                            "the CAF actor's response does not have the expected types: " + description);
-  if (failure == caf::sec::runtime_error)
-    return make_call_error(code::internal, "the CAF actor failed: " + description);
+  if (failure == caf::sec::runtime_error) {  // CAF reports an uncaught exception like this, with its text.
+    auto crash = make_call_error(code::internal, "the CAF actor failed: " + description);
+    crash.has_exception_text = true;
+    return crash;
+  }
   return make_call_error(code::unknown, "the CAF actor responded with an error: " + description);
 }
 

@@ -1,6 +1,7 @@
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
+#include "api/running_call.hpp"
 #include "node/node_access.hpp"
 #include "router/incoming_stream.hpp"
 #include "router/outgoing_call.hpp"
@@ -99,6 +100,7 @@ router::call_ptr dynamic_client::address(const method_view& method,
   outgoing->spec.traits = info.traits;
   channel_->policies.apply_to(outgoing->spec);
   outgoing->name_storage = names;
+  tie_to_running_turn(*outgoing);
   outgoing->spec.affinity = affinity_key(method, params);
   // The key cannot be read on demand, because the call may outlive the schema.
   if (info.policy == rpc::owner_policy) outgoing->key_text = affinity_text(method, params);

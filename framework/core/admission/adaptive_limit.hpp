@@ -25,6 +25,7 @@ class adaptive_limit {
   bool may_start(time_point now) const {
     return !is_on(now) || are_all_overdue(now) || in_flight_ - overdue_ < limit(now);
   }
+  std::uint32_t in_flight() const { return in_flight_; }
   void on_start(time_point now);
   /// Records the `latency` of a handler that has finished in time or has timed out. `on_finish` must follow.
   void record(duration latency, duration timeout, bool has_timed_out, time_point now);

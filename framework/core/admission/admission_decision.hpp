@@ -44,11 +44,6 @@ constexpr code code_of(reject_reason reason) {
                                                                           : code::unavailable;
 }
 
-/// Returns the flag for the load report that is sent to the caller with a rejection.
-constexpr rpc::load_flag load_flag_for(reject_reason reason) {
-  if (reason == reject_reason::queue_timeout) return rpc::load_flag::overloaded | rpc::load_flag::shed;
-  return is_caused_by_load(reason) ? rpc::load_flag::overloaded : rpc::load_flag::none;
-}
 /// Returns the retry advice for a request that was shed. Only a first attempt may be retried: if a retry is
 /// rejected too, the other replicas are probably just as busy.
 constexpr rpc::retry_advice retry_advice_for(rpc::attempt_kind attempt) {
@@ -68,10 +63,19 @@ struct rejection {
   std::size_t count = 0;  // requests in flight, bytes in use, or requests in the queue
   std::size_t limit = 0;  // the limit on `count`, or the burst size of a rate limit
   rpc::criticality criticality = rpc::criticality::normal;
-  duration waited{0};       // the time in the queue
-  double allowed_rate = 0;  // the rate limit, in requests per second
-  duration retry_after{0};  // time until the rate limit admits the caller's next request
+  duration waited{0};            // the time in the queue
+  double allowed_rate = 0;       // the rate limit, in requests per second
+  duration retry_after{0};       // time until the rate limit admits the caller's next request
+  bool is_for_one_lock = false;  // it was held back by a `bottleneck`, which other requests may not need
 };
+
+/// Returns the flags for the load report that is sent to the caller with a rejection.
+constexpr rpc::load_flag load_flag_for(const rejection& rejected) {
+  if (rejected.is_for_one_lock) return rpc::load_flag::shed;
+  if (rejected.reason == reject_reason::queue_timeout)
+    return rpc::load_flag::overloaded | rpc::load_flag::shed;
+  return is_caused_by_load(rejected.reason) ? rpc::load_flag::overloaded : rpc::load_flag::none;
+}
 
 /// Returns the error message for the caller: the reason, the measurements and the remedy.
 std::string describe(const rejection& rejected);

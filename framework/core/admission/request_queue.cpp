@@ -77,7 +77,7 @@ void request_queue::set_order(entry& request, const overload_state& state) const
                                                                (max_advance * request.shedding_priority));
 }
 
-void request_queue::push(const queued_request& request, time_point now) {
+void request_queue::push(const queued_request& request, time_point now, request_features features) {
   if (empty()) {
     state_.update(0, false, now);
     if (state_.is_patient() && now > overloaded_until_ && flows_.size() > 0) flows_ = {};
@@ -90,7 +90,9 @@ void request_queue::push(const queued_request& request, time_point now) {
   const auto chain_timeout = static_cast<std::uint64_t>(chain_timeout_of(request, timeout).count());
   const auto range = static_cast<std::uint64_t>(std::bit_width(chain_timeout)) / 2;
   const auto key = std::uint64_t{request.method} << 16 | range << 8 | request.depth;
-  lane& target = lanes_.try_emplace(key, request.depth, clock_offset_).first->second;
+  lane& origin = lanes_.try_emplace(key, request.depth, clock_offset_).first->second;
+  // A handler that counts toward the limit may be waiting for a reentrant request.
+  lane& target = has_bottlenecks() && !request.is_reentrant ? choose_lane(origin, features, now) : origin;
   if (target.waiting.empty()) {
     target.state.update(0, false, now);
     busy_lanes_.push_back(&target);
@@ -133,7 +135,8 @@ request_queue::rejected_request request_queue::reject(const entry& request, lane
            .count = size_,
            .limit = options_.max_queue_size,
            .criticality = request.criticality,
-           .waited = waited}};
+           .waited = waited,
+           .is_for_one_lock = source.spot != nullptr}};
 }
 
 void request_queue::reject_excess(time_point now, std::vector<rejected_request>& rejected) {
@@ -210,8 +213,7 @@ std::optional<request_queue::start> request_queue::pop(time_point now,
     lane* best = nullptr;
     for (lane* source : busy_lanes_)
       if (source->depth >= min_depth &&
-          (best == nullptr || source->waiting.front() < best->waiting.front()) &&
-          (!is_limited(*source, now) || source->limit.may_start(now)))
+          (best == nullptr || source->waiting.front() < best->waiting.front()) && may_start(*source, now))
         best = source;
     if (best == nullptr) return std::nullopt;
     const entry& next = best->waiting.front();
@@ -236,6 +238,7 @@ std::optional<request_queue::start> request_queue::pop(time_point now,
     ++starts_;
     limit_.on_start(best->depth);
     best->limit.on_start(now);
+    if (best->spot != nullptr) best->spot->limit.enter();
     charge(started, started.charged);
     return started;
   }
@@ -246,7 +249,8 @@ void request_queue::charge(const start& started, duration work) {
   if (state_.is_patient() && !empty()) fifo_deficit_ += started.was_fair ? work : -work;
 }
 
-bool request_queue::finish(const start& started, ending end, duration work, time_point now) {
+bool request_queue::finish(const start& started, ending end, duration work, time_point now,
+                           const visit_list& visits) {
   lane& source = *started.source;
   const duration latency = now - started.time;
   // Resumed work is known only as a total. Charging it to the next handler that has awaited something is
@@ -256,7 +260,7 @@ bool request_queue::finish(const start& started, ending end, duration work, time
   work = std::max(work, resumed);
   const bool is_exempt = source.depth == concurrency_limit::exempt;
   // Under a concurrency limit, a handler holds the resource even while it awaits something.
-  if (!is_exempt && (options_.max_concurrency > 0 || source.limit.is_on(now))) work = latency;
+  if (!is_exempt && (options_.max_concurrency > 0 || is_limited(source, now))) work = latency;
   charge(started, work - started.charged);
 
   // A timeout is the queue's fault if the wait took over half of the time that such a request can spare.
@@ -276,7 +280,10 @@ bool request_queue::finish(const start& started, ending end, duration work, time
     source.limit.record(latency, started.timeout, has_timed_out, now);
   source.limit.on_finish(started.time);
   limit_.on_finish(source.depth);
-  return has_timed_out && source.limit.do_timeouts_persist();
+  const bool do_timeouts_persist = has_timed_out && source.limit.do_timeouts_persist();
+  if (source.spot != nullptr || !visits.empty())
+    leave_spots(started, visits, latency);  // may destroy `source`
+  return do_timeouts_persist;
 }
 
 }  // namespace troupe::admission

@@ -20,6 +20,7 @@
 #include <map>
 #include <optional>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include <troupe/method_traits.hpp>
@@ -27,6 +28,7 @@
 
 #include "admission/adaptive_limit.hpp"
 #include "admission/admission_decision.hpp"
+#include "admission/bottleneck.hpp"
 #include "admission/concurrency_limit.hpp"
 #include "admission/fair_share.hpp"
 #include "admission/options.hpp"
@@ -62,6 +64,7 @@ struct queued_request {
 /// Does no I/O, and is not thread-safe.
 class request_queue {
   struct lane;
+  struct hot_spot;
 
  public:
   /// A request that has left the queue. Pass it to `finish` exactly once.
@@ -73,6 +76,8 @@ class request_queue {
     time_point time{}, time_is_up{};
     duration waited{0}, timeout{0}, charged{0};
   };
+  /// The `bottleneck`s toward which one handler counts.
+  using visit_list = std::vector<std::pair<hot_spot*, bottleneck::visit>>;
   struct rejected_request {
     std::uint32_t id = 0;
     admission::rejection rejection;
@@ -93,7 +98,9 @@ class request_queue {
   time_point overloaded_until() const { return overloaded_until_; }
 
   /// Adds a request, even if the queue is full. The next review rejects any excess.
-  void push(const queued_request& request, time_point now);
+  void push(const queued_request& request, time_point now, request_features features = {});
+  /// Returns true if `push` needs the request's features.
+  bool has_bottlenecks() const { return !limiting_spots_.empty(); }
   /// Returns true if `shed` would now review all requests. The owner should first remove the cancelled ones.
   bool needs_review(time_point now) const { return size_ > 0 && now >= next_review_; }
   /// If a review is due, appends the requests that must go to `rejected`, and sorts the others. A review
@@ -109,7 +116,16 @@ class request_queue {
   void record_resumed_work(duration work) { resumed_work_ += work; }
   /// Records the end of a request that has occupied a worker for `work`. Returns true if it has timed out,
   /// and its method's timeouts persist despite the adaptive limit.
-  bool finish(const start& started, ending end, duration work, time_point now);
+  bool finish(const start& started, ending end, duration work, time_point now, const visit_list& visits = {});
+  /// Record a wait of a started request for `resource`, such as a lock, at which it cannot be shed. Pass the
+  /// same `visits` to these functions and to `finish`, after which they must not be called.
+  void begin_wait(const start& started, visit_list& visits, const void* resource, request_features features,
+                  time_point now);
+  void end_wait(const start& started, visit_list& visits, const void* resource, duration waited,
+                time_point now);
+  /// Call this after `begin_wait` and `end_wait`. If that has turned a limit on, applies it to the waiting
+  /// requests, whose features `features_of` returns by their ids.
+  void apply_new_limit(const std::function<request_features(std::uint32_t)>& features_of);
   /// Removes the requests for whose ids `should_remove` returns true. It is called once for each request.
   void remove_if(const std::function<bool(std::uint32_t)>& should_remove);
 
@@ -141,12 +157,33 @@ class request_queue {
     adaptive_limit limit;
     overload_state state;                                          // see `state_of`
     duration mean_latency{0}, mean_work{0}, mean_resumed_work{0};  // averages over its handlers
+    hot_spot* spot = nullptr;                                      // set if this is the lane of a `hot_spot`
+  };
+  /// A resource at which handlers of the lane `origin` wait, and the requests that its limit holds back.
+  struct hot_spot {
+    hot_spot(lane& parent, const void* awaited, duration timeout, duration clock_offset)
+        : origin(parent), resource(awaited), limit(timeout), held(parent.depth, clock_offset) {
+      held.spot = this;
+    }
+
+    lane& origin;
+    const void* resource;
+    bottleneck limit;
+    lane held;
+    bool is_listed = false;  // in `limiting_spots_`
   };
 
   /// The size is checked while the request that is about to start is still in the queue.
   std::size_t capacity() const { return options_.max_queue_size + std::size_t{1}; }
-  bool is_limited(const lane& source, time_point now) const {
+  bool has_adaptive_limit(const lane& source, time_point now) const {
     return source.limit.is_on(now) && options_.max_concurrency == 0;
+  }
+  bool is_limited(const lane& source, time_point now) const {
+    return source.spot != nullptr || has_adaptive_limit(source, now);
+  }
+  bool may_start(const lane& source, time_point now) const {
+    return (!has_adaptive_limit(source, now) || source.limit.may_start(now)) &&
+           (source.spot == nullptr || source.spot->limit.may_start());
   }
   /// A limited lane has its own state, until that is patient again. One method's dependency thus cannot get
   /// other methods shed.
@@ -165,6 +202,13 @@ class request_queue {
   void erase_if(const auto& should_erase);
   void pop_front(lane& source);
 
+  // These are in hot_spots.cpp.
+  /// Returns the lane of the first hot spot whose limit applies to a request of `origin`, or else `origin`.
+  lane& choose_lane(lane& origin, request_features features, time_point now);
+  void list_if_limiting(hot_spot& spot);
+  void leave_spots(const start& started, const visit_list& visits, duration latency);
+  void erase_if_unused(hot_spot& spot);
+
   options options_;
   duration clock_offset_;
   overload_state state_;
@@ -172,6 +216,9 @@ class request_queue {
   concurrency_limit limit_;
   fair_share flows_;
   std::map<std::uint64_t, lane> lanes_;
+  std::map<std::pair<const lane*, const void*>, hot_spot> spots_;  // by their origin and resource
+  std::vector<hot_spot*> limiting_spots_;
+  hot_spot* new_spot_ = nullptr;    // see `apply_new_limit`
   std::vector<lane*> busy_lanes_;   // those with waiting requests
   std::list<entry> spare_entries_;  // saves an allocation for each request
   std::size_t size_ = 0;

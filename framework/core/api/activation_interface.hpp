@@ -19,9 +19,10 @@ class activation_interface : public activation_context {
   /// Returns the gate that opens when all finished turns are durable, or null if they already are.
   virtual std::shared_ptr<runtime::output_gate> gate() = 0;
   virtual std::shared_ptr<runtime::gate_source> gates() = 0;
+  /// Returns null unless the running turn may be run again, or is being run again.
+  virtual std::shared_ptr<runtime::repeat_guard> repeat_guard() = 0;
   /// Returns the recorder for the handler or hook that runs with `ctx`.
   virtual crash_recorder make_crash_recorder(const context& ctx, bool is_for_callback) = 0;
-  virtual void spawn(task<> background_task) = 0;
   virtual void spawn(task_function background_task) = 0;
   /// Identifies the running handler or hook in the calls that it makes, so that a call cycle is detected.
   virtual wire::waiting_turn identify_turn() = 0;

@@ -1,16 +1,13 @@
 #include <troupe/combinators.hpp>
+#include <troupe/context.hpp>
 #include <troupe/detail/api/await_state.hpp>
 #include <troupe/timer.hpp>
 
+#include "api/lasting_waits.hpp"
 #include "runtime/run_queue.hpp"
+#include "server/incoming_request.hpp"
 
 namespace troupe::detail {
-
-namespace {
-
-constinit thread_local abandonment* current_abandonment = nullptr;
-
-}  // namespace
 
 const std::shared_ptr<runtime::run_queue>& current_queue(const char* operation) {
   return runtime::run_queue::require_current(operation);
@@ -30,47 +27,26 @@ std::function<void()> lazy_resumable::suspend(awaiting_coroutine waiter) {
   return [state = await_state_] { state->resume(); };
 }
 
+void lazy_resumable::interrupt() const { std::shared_ptr(await_state_)->interrupt(); }
+
 sleep_awaiter::~sleep_awaiter() {
   if (queue_) queue_->timers().cancel(timer_);
 }
 
 void sleep_awaiter::await_suspend(awaiting_coroutine waiter) {
   queue_ = current_queue("sleep()");
+  // A long poll may sleep in a loop, and must not take an item for a caller that has left.
+  if (const auto* const ctx = waiter.cancellation;
+      may_write(ctx) && !context_access::request(*ctx).head.method->is_long_poll) {
+    waiter.cancellation = nullptr;
+    last_resort_ = give_up_if_overdue(*ctx, "a sleep", nullptr, [this] { interrupt(); });
+  }
   timer_ = queue_->timers().add(delay_, suspend(waiter));
 }
 
-abandonment::abandonment() : outer_(std::exchange(current_abandonment, this)) {}
-abandonment::~abandonment() { current_abandonment = outer_; }
-
-abandonment::job_link::~job_link() {
-  if (current_abandonment == nullptr) return;
-  auto& permits = current_abandonment->permits_;
-  if (!permits) permits = std::make_shared<std::vector<std::shared_ptr<const void>>>();
-  *inherited = permits;
-}
-
-void abandonment::release(std::shared_ptr<const void> permit) {
-  if (current_abandonment != nullptr && current_abandonment->permits_)
-    current_abandonment->permits_->push_back(std::move(permit));
-}
-
-bool task_group::start(awaiting_coroutine waiter) {
-  for (auto& member : members_) {
-    member.promise->set_context(waiter.owner, waiter.cancellation);
-    member.promise->set_on_done(on_done, &member);
-    member.frame.resume();
-    if (remaining_ == 0) return false;
-  }
-  waiter_ = waiter.handle;
-  return true;
-}
-
-void task_group::on_done(void* member) {
-  auto& finished = *static_cast<member_task*>(member);
-  auto& group = *finished.group;
-  if (group.remaining_ == 0) return;
-  group.last_finished_ = static_cast<std::size_t>(&finished - group.members_.data());
-  if (--group.remaining_ == 0) finished.promise->set_continuation(group.waiter_);
+task<> wait_out(duration delay) {
+  co_await detach_from_cancellation();
+  co_await sleep(delay);
 }
 
 }  // namespace troupe::detail

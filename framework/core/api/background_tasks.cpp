@@ -1,5 +1,6 @@
 #include "api/background_tasks.hpp"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -13,36 +14,20 @@ task<> invoke_in_task(const task_function& work, context& ctx) { co_await work(c
 }  // namespace
 
 background_state& background_tasks::start(std::string name, task_function work, time_point deadline) {
-  auto& entry = add(std::move(name), deadline);
-  entry.work = std::move(work);
-  entry.body = invoke_in_task(entry.work, entry.ctx);
-  run(entry);
-  return entry.state;
-}
-
-void background_tasks::start(std::string name, task<> work) {
-  auto& entry = add(std::move(name), never);
-  entry.body = std::move(work);
-  try {
-    run(entry);
-  } catch (...) {  // the task was empty or had already been started
-    tasks_.erase(entry.self);
-    throw;
-  }
-}
-
-background_tasks::record& background_tasks::add(std::string name, time_point deadline) {
   auto& entry = tasks_.emplace_back(*this, std::move(name), deadline);
   entry.self = std::prev(tasks_.end());
-  return entry;
-}
-
-void background_tasks::run(record& entry) {
+  entry.work = std::move(work);
+  entry.body = invoke_in_task(entry.work, entry.ctx);
   const auto on_done = [](void* argument) {
     auto& finished = *static_cast<record*>(argument);
     finished.owner.finished_.push_back(finished.self);
   };
-  entry.body.start(on_done, &entry, &entry.ctx);
+  entry.body.start_in(entry.sections.nest_in({&entry.ctx, &entry.ctx}), on_done, &entry);
+  return entry.state;
+}
+
+bool background_tasks::has_open_section() const {
+  return std::ranges::any_of(tasks_, [](const record& entry) { return entry.sections.has_open_section(); });
 }
 
 void background_tasks::cancel_all() {

@@ -44,8 +44,6 @@ class background_tasks {
   /// Runs `work` until it first suspends. Calls that it makes with its context inherit `deadline`. The result
   /// is valid for as long as `work` is kept alive.
   background_state& start(std::string name, task_function work, time_point deadline = never);
-  /// Runs a task that uses no context. Throws `std::logic_error` if it is empty or has been started.
-  void start(std::string name, task<> work);
 
   /// Cancels the contexts of all tasks, which interrupts their waits. An `operation_cancelled` that then ends
   /// a task is not a failure.
@@ -55,6 +53,8 @@ class background_tasks {
     if (!finished_.empty()) reap_finished();
   }
   bool empty() const { return tasks_.empty(); }
+  /// Returns true if a task is in an `uninterruptible` section.
+  bool has_open_section() const;
   /// Destroys all tasks where they are suspended, and returns their names. Must not be called from one of
   /// them.
   std::vector<std::string> destroy_all();
@@ -74,11 +74,10 @@ class background_tasks {
     background_state state;
     context ctx;
     task_function work;
+    detail::abandon_scope sections;
     task<> body;
   };
 
-  record& add(std::string name, time_point deadline);
-  void run(record& entry);
   void reap_finished();
 
   const std::shared_ptr<router::channel>& channel_;

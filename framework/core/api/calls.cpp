@@ -97,7 +97,11 @@ void call_awaiter::await_suspend(awaiting_coroutine handler) {
   if (const auto* const ctx = handler.cancellation; ctx != nullptr && ctx->cancelled())
     is_too_late_ = ctx->deadline() == never || ctx->deadline() <= runtime::now();
   outgoing.completion_queue = runtime::run_queue::current();
-  outgoing.on_done = [handler](const call_ptr&) { handler.resume(); };
+  // Two pointers fit into a `std::function` without an allocation.
+  outgoing.on_done = [frame = handler.handle, owner = handler.owner](const call_ptr&) {
+    const handler_scope running(owner);
+    frame.resume();
+  };
   is_suspended_ = true;
   is_read_only_ = outgoing.spec.traits.idempotency == rpc::idempotency::read_only;
   // The coroutine frame, which contains this awaiter, may be destroyed before `submit` returns.

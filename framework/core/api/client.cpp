@@ -6,6 +6,7 @@
 #include <troupe/client.hpp>
 
 #include "api/activation_interface.hpp"
+#include "api/running_call.hpp"
 #include "api/service_hooks.hpp"
 #include "base/rpc/call_chain.hpp"
 #include "router/incoming_stream.hpp"
@@ -89,6 +90,7 @@ void client_base::add_metadata(std::string key, std::string value) {
 detail::unsent_call client_base::make_call(const interface_descriptor& interface, std::size_t method_index,
                                            const context* ctx, detail::write_function write_params) const {
   if (!channel_) detail::throw_moved_from("a client");
+  if (ctx != nullptr) detail::context_access::require_running(*ctx);
   const auto& method = interface.methods[method_index];
   auto call = router::outgoing_call::make();
   call->init(
@@ -102,9 +104,8 @@ detail::unsent_call client_base::make_call(const interface_descriptor& interface
   call->spec.traits = method.traits;
   channel_->policies.apply_to(call->spec);
   call->key_of = method.key;
-  auto* const actor = ctx != nullptr ? detail::context_access::any_activation_of(*ctx) : nullptr;
-  call->gate = actor != nullptr ? actor->gate() : running_gate();
-  if (const auto* const running = ctx != nullptr ? ctx : detail::handler_scope::current;
+  tie_to_running_turn(*call);
+  if (const auto* const running = detail::handler_scope::current;
       running != nullptr && detail::context_access::has_request(*running))
     call->failed_after_retry = detail::context_access::request(*running).response.nested_retry_flag();
   if (ctx != nullptr) inherit_context(call, *ctx, channel_);

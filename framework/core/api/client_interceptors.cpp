@@ -89,6 +89,7 @@ class client_interceptors::chain final : public interceptor_chain {
     owner_.error_log_(std::string(call->spec.service_name) + "." + std::string(call->spec.method_name) +
                       ": " + message);
     fail(code, message);
+    if (failure_) failure_->has_exception_text = true;
   }
   /// Passes the outcome to the caller, unless that has been done. REQUIRES: the router does not have the
   /// call.

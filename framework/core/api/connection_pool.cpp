@@ -13,6 +13,7 @@
 
 #include <troupe/connection_pool.hpp>
 #include <troupe/context.hpp>
+#include <troupe/detail/api/exception_message.hpp>
 #include <troupe/metrics.hpp>
 
 #include "api/queued_waits.hpp"
@@ -64,7 +65,7 @@ class connection_pool_state {
     try {
       return open_();
     } catch (const std::exception& failure) {
-      throw framework_error(code::unavailable, description + " cannot connect: " + failure.what());
+      throw private_error(code::unavailable, description + " cannot connect: " + failure.what());
     }
   }
 
@@ -133,7 +134,7 @@ class pool_job : public std::enable_shared_from_this<pool_job> {
     const auto queued_at = runtime::now();
     statistics.waiting.increment();
     KJ_DEFER(statistics.waiting.decrement(); statistics.wait_time.observe(runtime::now() - queued_at));
-    permit_.emplace(co_await acquire_permit(pool_->permits, pool_->description.c_str()));
+    permit_.emplace(co_await acquire_permit(pool_->permits, pool_->description.c_str(), wait_kind::io));
     offloaded_job body = [job = shared_from_this(), done](std::exception_ptr failure) {
       try {
         if (!failure) job->run_blocking();
@@ -143,7 +144,7 @@ class pool_job : public std::enable_shared_from_this<pool_job> {
       job->permit_.reset();
       done.set(std::move(failure));
     };
-    co_await start_job(pool_kind::blocking, std::move(body));
+    co_await start_job(pool_kind::blocking, std::move(body), wait_kind::io);
   }
 
   void run_blocking() {
@@ -201,7 +202,7 @@ class pool_job : public std::enable_shared_from_this<pool_job> {
 
 task<> supervise_job(std::shared_ptr<connection_pool_state> pool, connection_work work, time_point deadline,
                      trace_span span) {
-  const context* const cancellation = co_await current_cancellation();
+  const context* const cancellation = (co_await this_task()).cancellation;
   if (cancellation == nullptr || deadline == never) deadline = time_after(pool->options.default_timeout);
   auto status = code::cancelled;  // remains if this task is destroyed
   KJ_DEFER({

@@ -55,6 +55,7 @@ task<> run_timer(context& ctx, const timer_plan& plan, const background_tasks& o
     } catch (...) {
       owner.report_failure(plan.state->name);
     }
+    plan.state->scope.stop_jobs();
     if (!plan.period || ctx.cancelled()) co_return;
     // Keep the schedule free of drift, and skip the runs that became due in the meantime.
     due = time_after(*plan.period - (runtime::now() - due) % *plan.period);
@@ -89,12 +90,24 @@ context::~context() {
 
 duration context::remaining() const { return deadline() - runtime::now(); }
 
+void context::throw_foreign_use() {
+  throw std::logic_error(
+      "a context was used outside of its own handler; give a task its own with ctx.spawn([](troupe::context& "
+      "own) { ... }), and pass copies of values or ctx.stop_token() to a callback or job");
+}
+
 time_point context::deadline() const {
-  if (!request_) return background_->deadline;
-  return stream_ && stream_->has_started() ? never : request_->head.deadline();
+  require_running();
+  return detail::context_access::deadline(*this);
+}
+
+time_point detail::context_access::deadline(const context& ctx) {
+  if (!ctx.request_) return ctx.background_->deadline;
+  return ctx.stream_ && ctx.stream_->has_started() ? never : ctx.request_->head.deadline();
 }
 
 time_point context::client_deadline() const {
+  require_running();
   const auto offset = request_ ? wire::read_client_deadline_offset(request_->message) : std::nullopt;
   return offset ? request_->head.deadline() + *offset : never;
 }
@@ -116,7 +129,7 @@ cancellation_scope& context::cancellation() const {
 void detail::interrupt_on_cancellation(const context& ctx, std::weak_ptr<suspension> wait) {
   auto& scope = context_access::cancellation(ctx);
   scope.add(std::move(wait));
-  if (ctx.cancelled()) scope.interrupt_waits();
+  if (context_access::is_cancelled(ctx)) scope.interrupt_waits();
 }
 
 void detail::context_access::track_read(const context& ctx, const router::call_ptr& call,
@@ -127,37 +140,67 @@ void detail::context_access::track_read(const context& ctx, const router::call_p
   if (ctx.cancelled()) ctx.cancellation().on_cancelled(*ctx.request_);
 }
 
-bool context::cancelled() const { return request_ ? request_->cancelled() : background_->cancelled; }
+bool context::cancelled() const {
+  require_running();
+  return detail::context_access::is_cancelled(*this);
+}
+
+bool detail::context_access::is_cancelled(const context& ctx) {
+  return ctx.request_ ? ctx.request_->cancelled() : ctx.background_->cancelled;
+}
+
+std::stop_token context::stop_token() const {
+  require_running();
+  return cancellation().stop_token(*this);
+}
 
 rpc::criticality context::criticality() const {
+  require_running();
   return request_ ? request_->head.attempt.criticality : rpc::criticality::normal;
 }
 
-unsigned context::attempt() const { return request_ ? request_->head.attempt.number : 1; }
+unsigned context::attempt() const {
+  require_running();
+  return request_ ? request_->head.attempt.number : 1;
+}
 
-const std::string& context::caller() const { return request_ ? request_->head.caller->name : empty_string(); }
+const std::string& context::caller() const {
+  require_running();
+  return request_ ? request_->head.caller->name : empty_string();
+}
 
-const std::string& context::node_name() const { return channel_->node_name; }
+const std::string& context::node_name() const {
+  require_running();
+  return channel_->node_name;
+}
 
 const principal* context::peer_identity() const {
+  require_running();
   return request_ && request_->head.caller->peer_identity ? &*request_->head.caller->peer_identity : nullptr;
 }
 
 const end_user* context::user() const {
+  require_running();
   return request_ && request_->head.caller->user ? &*request_->head.caller->user : nullptr;
 }
 
 const std::string& context::forwarded_by() const {
+  require_running();
   return request_ ? request_->head.caller->forwarded_by : empty_string();
 }
 
-std::string_view context::call_chain() const { return request_ ? request_->head.chain : std::string_view(); }
+std::string_view context::call_chain() const {
+  require_running();
+  return request_ ? request_->head.chain : std::string_view();
+}
 
 std::string context::call_id() const {
+  require_running();
   return request_ ? call_name(request_->head.caller->id, request_->head.attempt.call) : std::string();
 }
 
 std::string context::origin_identity() const {
+  require_running();
   if (!request_) return {};
   const auto* const peer = peer_identity();
   // Trust the origin identity in the request only if the caller is a node or has no certificate. A client
@@ -168,35 +211,44 @@ std::string context::origin_identity() const {
   return peer != nullptr ? to_string(*peer) : std::string();
 }
 
-trace_context context::trace() const { return request_ ? request_->head.trace : background_->origin.trace; }
+trace_context context::trace() const {
+  require_running();
+  return request_ ? request_->head.trace : background_->origin.trace;
+}
 
 rpc::trace_position detail::context_access::trace_position(const context& ctx) {
   return ctx.request_ ? rpc::trace_position::of_request(ctx.request_->head.trace) : ctx.background_->origin;
 }
 
 duration context::chain_age() const {
+  require_running();
   return request_ ? runtime::now() - request_->head.chain_start() : duration::zero();
 }
 
 std::string_view context::metadata(std::string_view key) const {
+  require_running();
   return request_ ? wire::read_metadata(request_->message, key) : std::string_view();
 }
 
 std::vector<std::string_view> context::metadata_values(std::string_view key) const {
+  require_running();
   return request_ ? wire::read_metadata_values(request_->message, key) : std::vector<std::string_view>();
 }
 
 metadata_list context::all_metadata() const {
+  require_running();
   return request_ ? wire::read_all_metadata(request_->message) : metadata_list();
 }
 
 void context::add_header(std::string_view key, std::string_view value) {
+  require_running();
   if (stream_ && stream_->has_sent_headers())
     throw std::logic_error("add_header() was called after the stream's headers were sent; use add_trailer()");
   add_response_metadata(true, key, value);
 }
 
 void context::add_trailer(std::string_view key, std::string_view value) {
+  require_running();
   add_response_metadata(false, key, value);
 }
 
@@ -209,21 +261,29 @@ void context::add_response_metadata(bool is_header, std::string_view key, std::s
 }
 
 void context::send_headers() {
+  require_running();
   if (stream_ && stream_->is_enabled()) stream_->send_headers();
 }
 
 void context::open_stream() {
+  require_running();
   if (stream_ && stream_->is_enabled()) stream_->open();
 }
 
 spdlog::logger& context::log() {
-  if (!request_) return host_.log();
-  if (!log_) {
-    auto& base_logger = host_.log();
-    const auto call = call_id();
-    log_ = base_logger.clone(rpc::log_context{base_logger.name(), call, trace()}.logger_name());
+  require_running();
+  return detail::context_access::log(*this);
+}
+
+spdlog::logger& detail::context_access::log(const context& ctx) {
+  auto& base_logger = ctx.host_.log();
+  if (!ctx.request_) return base_logger;
+  if (!ctx.log_) {
+    const auto& head = ctx.request_->head;
+    const auto call = call_name(head.caller->id, head.attempt.call);
+    ctx.log_ = base_logger.clone(rpc::log_context{base_logger.name(), call, head.trace}.logger_name());
   }
-  return *log_;
+  return *ctx.log_;
 }
 
 activation_interface& context::activation_in_turn(const char* function) const {
@@ -234,11 +294,6 @@ activation_interface& context::activation_in_turn(const char* function) const {
                             ", because it runs outside the actor's turns; call another method instead");
 }
 
-void context::spawn(task<> work) const {
-  if (activation_ != nullptr) return activation_in_turn("spawn()").spawn(std::move(work));
-  host_.background().start("a background task", std::move(work));
-}
-
 activation_context& activation_context::current() {
   const auto* const running = detail::handler_scope::current;
   if (auto* const actor = running != nullptr ? detail::context_access::activation_of(*running) : nullptr)
@@ -247,6 +302,7 @@ activation_context& activation_context::current() {
 }
 
 void context::set_reminder(std::string_view name, const schedule& timing, std::string_view payload) const {
+  require_running();
   if (activation_ == nullptr)
     throw framework_error(
         code::failed_precondition,
@@ -255,6 +311,7 @@ void context::set_reminder(std::string_view name, const schedule& timing, std::s
 }
 
 void context::fail(code code, std::string_view message, const error_details& details) {
+  require_running();
   if (!request_) throw application_error(code, std::string(message), details);
   const bool is_declared = details && details.type_id() == error_type_of(host_.find_method(*request_));
   if (details && !is_declared)
@@ -271,12 +328,15 @@ void context::fail(code code, std::string_view message, const error_details& det
 }
 
 void context::fail(const error& failure) {
+  require_running();
   if (!request_) throw framework_error(failure.code, failure.message);
   request_->response.fail(server::failure::executed(failure.code, failure.message));
 }
 
 void context::fail_with_advice(const call_error& failure) {
+  require_running();
   if (!request_) throw call_failed(failure);
+  if (failure.has_exception_text) host_.report_private_failure(*this, failure.message);
   // Details of another type belong to a downstream service, and are not part of this method's contract.
   const auto details = failure.details.type_id() == error_type_of(host_.find_method(*request_))
                            ? failure.details
@@ -290,6 +350,7 @@ void context::fail_with_advice(const call_error& failure) {
 }
 
 capnp::AnyPointer::Builder context::results_builder() {
+  require_running();
   if (!request_) throw std::logic_error("respond() was called in a task that has no request to respond to");
   if (request_->response.has_stream())
     throw std::logic_error("respond() was called after the stream had started; only fail() can end it");
@@ -299,6 +360,7 @@ capnp::AnyPointer::Builder context::results_builder() {
 void context::skip_handler() { request_->response.mark_succeeded(); }
 
 void context::reject(code code, std::string_view message) {
+  require_running();
   if (!request_) throw application_error(code, std::string(message));
   request_->response.fail(
       server::failure({.code = code, .message = message, .is_final = request_->response.are_errors_final()}));
@@ -323,6 +385,7 @@ timer_handle context::after(saturated_duration delay, task_function work, timer_
 
 timer_handle context::start_timer(std::optional<duration> period, task_function work,
                                   timer_options options) const {
+  require_running();
   if (activation_ != nullptr)
     throw framework_error(code::failed_precondition,
                           "a virtual actor cannot use every() or after(), because it can be deactivated at "
@@ -338,12 +401,22 @@ timer_handle context::start_timer(std::optional<duration> period, task_function 
   return timer_handle(std::shared_ptr<background_state>(plan, plan->state));
 }
 
+void context::spawn(task<> work) const {
+  require_running();
+  if (work.done()) throw std::logic_error("spawn() got a task that was moved from or is empty");
+  spawn_function([held = std::make_shared<task<>>(std::move(work))](context&) { return std::move(*held); });
+}
+
 void context::spawn_function(task_function work) const {
+  require_running();
   if (activation_ != nullptr) return activation_in_turn("spawn()").spawn(std::move(work));
+  if (auto* const hooks = host_.hooks(); hooks != nullptr && hooks->is_start_hook(*this))
+    return hooks->start_essential_task(std::move(work));
   host_.background().start("a background task", std::move(work));
 }
 
 void context::set_ready(bool is_ready, std::string_view reason) const {
+  require_running();
   auto* const hooks = host_.hooks();
   if (activation_ != nullptr || hooks == nullptr)
     throw framework_error(code::failed_precondition,
@@ -353,9 +426,13 @@ void context::set_ready(bool is_ready, std::string_view reason) const {
 
 // --- Telemetry -----------------------------------------------------------------------------------------
 
-const metrics::registry& context::metrics() const { return host_.telemetry().registry; }
+const metrics::registry& context::metrics() const {
+  require_running();
+  return host_.telemetry().registry;
+}
 
 metrics::load_metric context::load_metric(std::string_view name) const {
+  require_running();
   const auto* const hooks = host_.hooks();
   if (hooks == nullptr)
     throw framework_error(code::failed_precondition, "load_metric() is available only in a service");
@@ -369,10 +446,12 @@ void metrics::load_metric::set(double value) const {
 }
 
 trace_span context::start_span(std::string_view name) const {
+  require_running();
   return host_.telemetry().spans->start_span(name, detail::context_access::trace_position(*this));
 }
 
 void context::set_span_attribute(std::string_view key, const rpc::attribute_value& value) {
+  require_running();
   // Once a stream has started, the server span has ended, and the event loop may be reading its attributes.
   if (!request_ || request_->response.has_stream() || !host_.telemetry().spans->is_recording(trace())) return;
   auto& attributes = request_->execution.span_attributes;

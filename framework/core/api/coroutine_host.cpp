@@ -28,11 +28,15 @@ coroutine_host::coroutine_host(std::unique_ptr<service> instance, std::shared_pt
 
 /// Fails the request with the error that corresponds to the exception its handler threw.
 void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr& exception) {
+  const detail::handler_scope running(&ctx);
   std::string message;
   try {
     std::rethrow_exception(exception);
   } catch (const operation_cancelled& cancellation) {
     return ctx.fail(error{code::cancelled, cancellation.what()});
+  } catch (const private_error& failure) {
+    report_private_failure(ctx, failure.what());
+    return ctx.fail(error{failure.code(), failure.what()});
   } catch (const framework_error& failure) {
     return ctx.fail(error{failure.code(), failure.what()});
   } catch (const application_error& intended) {
@@ -47,7 +51,7 @@ void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr&
   } catch (...) {
     message = "the handler " + describe_current_exception();
   }
-  log_failure(ctx, message);
+  report_private_failure(ctx, message);
   ctx.fail(error{code::internal, message});
 }
 
@@ -62,10 +66,15 @@ call_label coroutine_host::label_of(const server::incoming_request& request) con
           request.head.attempt.call};
 }
 
-void coroutine_host::log_failure(context& ctx, const std::string& message) {
-  error_log_(std::string(label_of(detail::context_access::request(ctx)).method) + ", called by " +
-                 ctx.caller() + ": " + message,
-             ctx.log());
+void coroutine_host::report_private_failure(const context& ctx, const std::string& message) {
+  auto& request = detail::context_access::request(ctx);
+  error_log_(
+      std::string(label_of(request).method) + ", called by " + request.head.caller->name + ": " + message,
+      detail::context_access::log(ctx));
+  if (request.head.caller->may_read_exceptions()) return;
+  request.response.withhold(message, "the handler failed on node " + channel_->node_name +
+                                         "; for the cause, see that node's log, or run troupe logs --call " +
+                                         call_name(request.head.caller->id, request.head.attempt.call));
 }
 
 void coroutine_host::log_exception(const std::string& source) {

@@ -67,7 +67,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
   void log_exception(const std::string& source);
   call_label label_of(const server::incoming_request& request) const override;
   void fail_with_exception(context& ctx, const std::exception_ptr& exception);
-  void log_failure(context& ctx, const std::string& message);
+  void report_private_failure(const context& ctx, const std::string& message) override;
 
   std::unique_ptr<service> service_;
   std::shared_ptr<router::channel> channel_;

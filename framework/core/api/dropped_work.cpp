@@ -30,6 +30,8 @@ bool discard_scope::is_open() { return open_discard_scopes > 0; }
 void task_promise_base::destroy_unfinished(std::coroutine_handle<> frame) const {
   if (!started_) report_dropped_work("a task");
   const discard_scope scope;
+  // The destructors of the task's variables may use its context.
+  const handler_scope running(environment_.owner != nullptr ? environment_.owner : handler_scope::current);
   frame.destroy();
 }
 

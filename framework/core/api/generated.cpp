@@ -29,6 +29,7 @@ bool decode_params(context& ctx, read_function read) {
 bool has_failed(const context& ctx) { return context_access::request(ctx).response.failed(); }
 
 capnp::AnyPointer::Builder stream_head(context& ctx) {
+  context_access::require_running(ctx);
   if (context_access::stream(ctx)->has_started())
     throw std::logic_error("open() was given results after the stream had started; call it before any item");
   return context_access::request(ctx).response.results();

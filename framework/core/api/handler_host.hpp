@@ -1,6 +1,8 @@
 // The operations that a request's `context` needs from the object that runs the service's handlers.
 #pragma once
 
+#include <string>
+
 #include <troupe/detail/logger.hpp>
 #include <troupe/interface.hpp>
 
@@ -10,6 +12,7 @@
 namespace troupe {
 
 class background_tasks;
+class context;
 class service_hooks;
 struct node_telemetry;
 
@@ -26,6 +29,9 @@ class handler_host {
   /// Returns the request's method, or null if the actor's service does not have it.
   virtual const method_descriptor* find_method(const server::incoming_request&) const { return nullptr; }
   virtual call_label label_of(const server::incoming_request&) const { return {}; }
+  /// Logs `message`, with which the request of `ctx` is about to fail, and which may quote an exception. Only
+  /// the callers that may read exceptions will get it.
+  virtual void report_private_failure(const context&, const std::string& /*message*/) {}
 
  protected:
   ~handler_host() = default;

@@ -11,7 +11,6 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/timer.hpp>
 
-#include "api/queued_waits.hpp"
 #include "runtime/clock.hpp"
 #include "wire/kj_errors.hpp"
 
@@ -45,7 +44,8 @@ task<code> interceptor_chain::stage::proceed() {
   idle_.reset();
   KJ_DEFER(idle_.set());
   rest_ = chain_.run_from(position + 1);
-  rest_.start(nullptr, nullptr, co_await current_cancellation());
+  const auto& environment = co_await detail::this_task();
+  rest_.start_in({environment.owner, environment.cancellation});  // in no scope, because nothing abandons it
   co_await running_task_awaiter(rest_);
   co_return chain_.status();
 }

@@ -2,18 +2,18 @@
 // or `on_pool`. They all wait at a `runtime::semaphore`, on behalf of the awaiting handler's request.
 #include "api/queued_waits.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <limits>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include <kj/common.h>
-
 #include <troupe/context.hpp>
 #include <troupe/offload.hpp>
 #include <troupe/synchronization.hpp>
 
+#include "api/lasting_waits.hpp"
 #include "api/running_call.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/run_queue.hpp"
@@ -25,13 +25,16 @@ namespace troupe {
 
 namespace {
 
+constexpr auto unlimited_waiters = std::numeric_limits<std::uint32_t>::max();
+
 using permit_consumer = std::function<void(runtime::semaphore::permit)>;
 
 class queued_wait final : public runtime::semaphore::waiter {
  public:
   struct outcome {
     time_point ended_at{};
-    std::optional<admission::rejection> rejection;
+    std::optional<admission::rejection> rejection{};
+    bool is_given_up = false;
   };
 
   explicit queued_wait(permit_consumer consumer) : consume_(std::move(consumer)) {}
@@ -55,68 +58,117 @@ class queued_wait final : public runtime::semaphore::waiter {
   std::atomic<phase> phase_{phase::waiting};
 };
 
+/// Counts a wait as queue time of its request, or as load of its service if the request has become a stream.
+class wait_record {
+ public:
+  /// `ctx` may be null. If the wait is never shed, `lasting_at` identifies its semaphore.
+  wait_record(const context* ctx, const void* lasting_at) : lasting_at_(lasting_at) {
+    if (ctx == nullptr || !detail::context_access::has_request(*ctx)) return;
+    auto& waiting = detail::context_access::request(*ctx);
+    if (waiting.execution.is_complete()) {
+      stream_service_ = waiting.head.service_state;
+      ++stream_service_->stream_waits;
+      return;
+    }
+    request = &waiting;
+    request->execution.begin_wait(began_at);
+    if (lasting_at_ != nullptr) request->begin_lasting_wait(lasting_at_, began_at);
+  }
+  wait_record(const wait_record&) = delete;
+  ~wait_record() {
+    const auto now = std::min(ended_at, runtime::now());
+    if (stream_service_ != nullptr) {
+      stream_service_->last_stream_wait = now - began_at;
+      --stream_service_->stream_waits;
+    }
+    if (request == nullptr) return;
+    request->execution.end_wait(now);
+    if (lasting_at_ != nullptr) request->end_lasting_wait(lasting_at_, now - began_at, now);
+  }
+
+  const time_point began_at = runtime::now();
+  time_point ended_at = never;
+  server::incoming_request* request = nullptr;  // null for an open stream, which has no deadline
+
+ private:
+  const void* const lasting_at_;
+  server::service_shared_state* stream_service_ = nullptr;
+};
+
+/// Returns the place of a wait in the queue of a semaphore. Only one with a deadline can be shed.
+admission::queued_request entry_of(const wait_record& wait, bool may_fail) {
+  if (wait.request == nullptr) return {.arrived = wait.began_at};
+  auto entry = wait.request->execution.as_waiter(wait.began_at);
+  if (may_fail) return entry;
+  entry.deadline = never;
+  entry.max_queue_delay = 0s;
+  entry.criticality = std::max(entry.criticality, rpc::criticality::normal);  // or it could wait forever
+  return entry;
+}
+
+/// Returns how many waiters may be ahead of one that `ctx` can cancel.
+std::uint32_t queue_limit_for(const context& ctx, std::uint32_t max_waiters) {
+  const bool has_request = detail::context_access::has_request(ctx);
+  return admission::limit_for(has_request ? ctx.criticality() : rpc::criticality::sheddable, max_waiters);
+}
+
 /// Waits for a permit of `source`, and passes it to `consume` on the thread that released it. If the task
 /// throws, `consume` is never called. `resource` names the permit in errors.
 task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, const char* resource,
-                       std::uint32_t max_waiters) {
-  const context* const ctx = co_await current_cancellation();
-  auto* request = ctx != nullptr && detail::context_access::has_request(*ctx)
-                      ? &detail::context_access::request(*ctx)
-                      : nullptr;
-  // An open stream has no deadline, so its wait counts as load but is never shed.
-  auto* const stream_service = request != nullptr && request->execution.is_complete()
-                                   ? std::exchange(request, nullptr)->head.service_state
-                                   : nullptr;
-  const auto now = runtime::now();
-  if (stream_service != nullptr) ++stream_service->stream_waits;
-  KJ_DEFER({
-    if (stream_service == nullptr) return;
-    stream_service->last_stream_wait = runtime::now() - now;
-    --stream_service->stream_waits;
-  });
+                       detail::wait_kind kind, std::uint32_t max_waiters = unlimited_waiters) {
+  auto& environment = co_await detail::this_task();
   const auto wait = std::make_shared<queued_wait>(std::move(consume));
-  const auto entry =
-      request != nullptr ? request->execution.as_waiter(now) : admission::queued_request{.arrived = now};
-  // Background tasks may use only part of the queue. An uninterruptible wait has no context, and may fill it.
-  if (ctx != nullptr)
-    max_waiters = admission::limit_for(
-        detail::context_access::has_request(*ctx) ? ctx->criticality() : rpc::criticality::sheddable,
-        max_waiters);
+  std::shared_ptr<void> last_resort;
+  if (kind == detail::wait_kind::local && may_write(environment.cancellation))
+    last_resort = give_up_if_overdue(
+        *std::exchange(environment.cancellation, nullptr), resource,
+        [&source] { return source.last_progress(); },
+        [&wait] {
+          if (wait->try_cancel()) wait->ended.set({.ended_at = runtime::now(), .is_given_up = true});
+        });
+  const bool may_fail = environment.cancellation != nullptr;
+  if (may_fail)
+    max_waiters = queue_limit_for(*environment.cancellation, max_waiters);
+  else if (environment.owner != nullptr)
+    max_waiters = unlimited_waiters;
+  wait_record record(environment.owner, may_fail ? nullptr : &source);
+  const auto entry = entry_of(record, may_fail);
   if (!source.enqueue(entry, wait, max_waiters)) {
-    if (request != nullptr)
-      request->note_shed(
+    if (record.request != nullptr)
+      record.request->note_shed(
           {admission::reject_reason::queue_size_limit, max_waiters, max_waiters, entry.criticality});
     throw framework_error(code::resource_exhausted,
                           "on_thread cannot take more work (server.max_blocking_threads): all threads are "
                           "busy and the queue is full with " +
                               std::to_string(max_waiters) + " jobs");
   }
-  std::optional<queued_wait::outcome> outcome;
-  if (request != nullptr) request->execution.begin_wait(now);
-  KJ_DEFER(if (request != nullptr) request->execution.end_wait(outcome ? outcome->ended_at : runtime::now()));
+  queued_wait::outcome outcome;
   try {
     outcome = co_await wait->ended;
   } catch (const operation_cancelled&) {
     if (wait->try_cancel()) throw;
     co_return;
   }
-  if (!outcome->rejection) co_return;
-  if (outcome->ended_at >= entry.deadline)
+  record.ended_at = outcome.ended_at;
+  if (outcome.is_given_up) throw operation_cancelled();
+  if (!outcome.rejection) co_return;
+  if (outcome.ended_at >= entry.deadline)
     throw framework_error(code::deadline_exceeded,
                           std::string("the deadline passed while the handler waited for ") + resource);
-  request->note_shed(*outcome->rejection);
-  throw framework_error(code::resource_exhausted, admission::describe(*outcome->rejection) +
+  record.request->note_shed(*outcome.rejection);
+  throw framework_error(code::resource_exhausted, admission::describe(*outcome.rejection) +
                                                       "; the handler was waiting for " + resource);
 }
 
 }  // namespace
 
-task<async_semaphore::permit> acquire_permit(std::shared_ptr<runtime::semaphore> source,
-                                             const char* resource) {
+task<async_semaphore::permit> acquire_permit(std::shared_ptr<runtime::semaphore> source, const char* resource,
+                                             detail::wait_kind kind) {
   if (auto free_permit = source->try_acquire()) co_return async_semaphore::permit(std::move(free_permit));
   const oneshot<runtime::semaphore::permit> granted;
   permit_consumer deliver = [granted](auto permit) { granted.set(std::move(permit)); };
-  co_await wait_for_permit(*source, std::move(deliver), resource, std::numeric_limits<std::uint32_t>::max());
+  co_await wait_for_permit(*source, std::move(deliver), resource, kind);
+  co_await detail::detach_from_cancellation();  // the permit is on its way
   co_return async_semaphore::permit(co_await granted);
 }
 
@@ -126,16 +178,15 @@ async_semaphore::async_semaphore(std::size_t permits)
 task<async_semaphore::permit> async_semaphore::acquire() {
   constexpr const char* resource = "an async_mutex or async_semaphore";
   (void)runtime::run_queue::require_current(resource);
-  return acquire_permit(permits_, resource);
+  return acquire_permit(permits_, resource, detail::wait_kind::local);
 }
 
-task<> detail::start_job(pool_kind pool, offloaded_job job) {
+task<> detail::start_job(pool_kind pool, offloaded_job job, wait_kind kind) {
   const auto& queue = *runtime::run_queue::current();
   const auto target = pool == pool_kind::worker ? queue.worker_pool : queue.blocking_pool;
   if (!target) co_return job(nullptr);
   permit_consumer start = [target, job = std::move(job),
-                           origin = job_origin{running_call(), running_gates(), running_crash_recorder()}](
-                              runtime::semaphore::permit thread) {
+                           origin = running_origin()](runtime::semaphore::permit thread) {
     const auto submitted = target->submit([job, origin, thread = std::move(thread)] {
       const job_scope scope(origin);
       job(nullptr);
@@ -144,7 +195,7 @@ task<> detail::start_job(pool_kind pool, offloaded_job job) {
       job(std::make_exception_ptr(framework_error(submitted.error().code, submitted.error().message)));
   };
   if (auto thread = target->threads->try_acquire()) co_return start(std::move(thread));
-  co_await wait_for_permit(*target->threads, std::move(start), "a thread of on_thread or on_pool",
+  co_await wait_for_permit(*target->threads, std::move(start), "a thread of on_thread or on_pool", kind,
                            target->max_queue_size);
 }
 

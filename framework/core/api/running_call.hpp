@@ -10,8 +10,13 @@
 #include <troupe/ids.hpp>
 
 #include "runtime/output_gate.hpp"
+#include "runtime/repeat_guard.hpp"
 
 namespace troupe {
+
+namespace router {
+class outgoing_call;
+}
 
 /// It stays valid after the call has ended, because the names are those of the compiled schema.
 struct call_label {
@@ -36,12 +41,19 @@ std::shared_ptr<runtime::gate_source> running_gates();
 /// Also returns null if the actor's state is durable.
 std::shared_ptr<runtime::output_gate> running_gate();
 
+/// If this thread is working for a virtual actor, makes `call` wait until the actor's state is durable, and
+/// keeps a retry of the turn from repeating it. REQUIRES: the call's traits are set.
+void tie_to_running_turn(router::outgoing_call& call);
+
 /// What a job or a callback inherits from the handler that has started it.
 struct job_origin {
   call_label label{};
   std::shared_ptr<runtime::gate_source> gates;
   crash_recorder record_crash{};
+  std::shared_ptr<runtime::repeat_guard> guard{};
 };
+
+job_origin running_origin(bool is_for_callback = false);
 
 /// Attributes this thread to `origin`, which must outlive this object.
 class job_scope {
@@ -57,9 +69,8 @@ class job_scope {
 /// Attributes `callback` to the running virtual actor, if there is one.
 template <class... Arguments>
 void inherit_origin(std::function<void(Arguments...)>& callback) {
-  if (auto gates = running_gates())
-    callback = [origin = job_origin{running_call(), std::move(gates), running_crash_recorder(true)},
-                inner = std::move(callback)](Arguments... arguments) {
+  if (running_gates())
+    callback = [origin = running_origin(true), inner = std::move(callback)](Arguments... arguments) {
       const job_scope scope(origin);
       inner(std::move(arguments)...);
     };

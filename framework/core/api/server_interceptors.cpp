@@ -52,7 +52,7 @@ class coroutine_host::chain final : public interceptor_chain {
     owner_.fail_with_exception(ctx_, exception);
   }
   void fail_and_log(code code, const std::string& message) override {
-    owner_.log_failure(ctx_, message);
+    owner_.report_private_failure(ctx_, message);
     ctx_.fail(error{code, message});
   }
   void preserve_execution_status();

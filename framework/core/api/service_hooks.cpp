@@ -4,8 +4,11 @@
 #include <set>
 #include <utility>
 
+#include <kj/common.h>
+
 #include <troupe/detail/api/exception_message.hpp>
 
+#include "api/context_switch.hpp"
 #include "api/time_limit.hpp"
 #include "base/escape.hpp"
 #include "runtime/clock.hpp"
@@ -23,6 +26,8 @@ void service_hooks::start(server::request_handler::start_options options) {
 }
 
 task<> service_hooks::run_start_hook(context& ctx) {
+  start_hook_ = &ctx;
+  KJ_DEFER(start_hook_ = nullptr);
   // Let the actor finish its construction first. From then on, it counts the hook's work like a handler's.
   if (options_.has_start_hook) co_await sleep(0s);
   try {
@@ -34,6 +39,19 @@ task<> service_hooks::run_start_hook(context& ctx) {
   }
   has_started_ = true;
   if (options_.has_start_hook || status_.state != ready_state::ready) options_.on_readiness(status_);
+}
+
+void service_hooks::start_essential_task(task_function work) {
+  host_.background().start("a task of on_start()", [this, work = std::move(work)](context& ctx) -> task<> {
+    try {
+      co_await work(ctx);
+    } catch (const restart_service&) {
+      throw;
+    } catch (...) {
+      if (is_stopping_) throw;  // There is nothing to restart, so it is only logged.
+      throw restart_service("a task of on_start() " + describe_current_exception());
+    }
+  });
 }
 
 void service_hooks::set_ready(bool is_ready, std::string_view reason) {
@@ -57,10 +75,11 @@ bool service_hooks::allows_restart(std::string_view reason) const {
 }
 
 task<> service_hooks::run_stop_sequence(time_point deadline) {
-  co_await end_background_tasks(time_after((deadline - runtime::now()) / 2));
+  co_await end_background_tasks(deadline);
   if (!has_started_) co_return;
   background_state state{.name = "on_stop()", .deadline = deadline};
   context ctx(state, channel_, host_);
+  const context_switch in_hook(co_await detail::this_task(), ctx);
   try {
     const auto time_left = std::max<duration>(ctx.remaining(), 0s);
     co_await run_within(time_left, service_.on_stop(ctx), "the hook", "the rest of drain_timeout");
@@ -71,10 +90,11 @@ task<> service_hooks::run_stop_sequence(time_point deadline) {
 
 task<> service_hooks::end_background_tasks(time_point deadline) {
   auto& tasks = host_.background();
+  const auto halftime = time_after((deadline - runtime::now()) / 2);
   while (!tasks.empty()) {
     tasks.cancel_all();  // In each round, because a task may start another one as it ends.
     co_await sleep(1ms);
-    if (runtime::now() >= deadline) break;
+    if (runtime::now() >= (tasks.has_open_section() ? deadline : halftime)) break;
   }
   const auto unfinished = tasks.destroy_all();
   for (const auto& name : std::set(unfinished.begin(), unfinished.end()))

@@ -23,8 +23,13 @@ class service_hooks {
 
   /// Runs `on_start` as a background task. If it fails, that task throws `restart_service`.
   void start(server::request_handler::start_options options);
-  /// Cancels the background tasks, gives them half of the time until `deadline` to finish, and then runs
-  /// `on_stop`. Logs any failure, and releases `pending` at the end.
+  bool is_start_hook(const context& ctx) const { return &ctx == start_hook_; }
+  /// Runs `work` as a background task without which the service cannot work. If it throws, the service
+  /// restarts.
+  void start_essential_task(task_function work);
+  /// Cancels the background tasks, gives them half of the time until `deadline` to finish, or all of it for
+  /// an `uninterruptible` section, and then runs `on_stop`. Logs any failure, and releases `pending` at the
+  /// end.
   void stop(time_point deadline, std::shared_ptr<void> pending);
   /// Returns false, and logs `reason`, once `stop` has been called. A restart would then only destroy the
   /// instance before its `on_stop` has finished.
@@ -45,6 +50,7 @@ class service_hooks {
   const std::shared_ptr<router::channel>& channel_;
   handler_host& host_;
   server::request_handler::start_options options_;
+  const context* start_hook_ = nullptr;  // while `on_start` runs
   bool has_started_ = false;
   bool is_stopping_ = false;
   server::readiness_status status_;  // as set by the service

@@ -74,8 +74,8 @@ void run_pump(const std::shared_ptr<item_pump>& pump) {
     } catch (const call_failed& failed) {
       return pump->on_end(&failed.error());
     } catch (...) {
-      const auto failure =
-          failure_of(code::internal, "the for_each() callback " + describe_current_exception());
+      auto failure = failure_of(code::internal, "the for_each() callback " + describe_current_exception());
+      failure.has_exception_text = true;
       return pump->on_end(&failure);
     }
     pump->on_end(nullptr);
@@ -196,6 +196,7 @@ void for_each_item(input_owner stream, std::function<void(item_message)> on_item
 }
 
 std::shared_ptr<handler_stream> open_input(context& ctx) {
+  context_access::require_running(ctx);
   const auto& stream = context_access::stream(ctx);
   if (stream->params() == nullptr) stream->enable_params();
   return stream;
@@ -228,6 +229,7 @@ call_ptr upload_awaiter::take_response() {
 // --- Sending -------------------------------------------------------------------------------------------
 
 std::shared_ptr<handler_stream> open_output(context& ctx) {
+  context_access::require_running(ctx);
   const auto& stream = context_access::stream(ctx);
   stream->enable_items();
   return stream;

@@ -7,6 +7,7 @@
 #include "runtime/actor_runtime.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/output_gate.hpp"
+#include "runtime/repeat_guard.hpp"
 
 namespace troupe::router {
 
@@ -33,11 +34,27 @@ std::size_t channel_impl::router_of(outgoing_call& call) const {
   return call.router_number - 1u;
 }
 
+namespace {
+
+void apply_guard(outgoing_call& call) {
+  const auto guard = std::move(call.guard);
+  const auto is_key = [](const auto& entry) {
+    return entry.first == rpc::idempotency_key_metadata && !entry.second.empty();
+  };
+  if (call.failure() || std::ranges::any_of(call.metadata, is_key)) return;
+  auto gate = guard->admit(std::string(call.spec.service_name) + "." + std::string(call.spec.method_name));
+  if (!gate) return call.fail(call.make_error(gate.error().code, gate.error().message));
+  if (*gate) call.gate = *std::move(gate);
+}
+
+}  // namespace
+
 void channel_impl::submit(call_ptr call) {
   call->started = runtime::now();
   // Users pass `duration::max()` to mean "no limit", which would overflow when added to a time point.
   const auto timeout = std::clamp<duration>(call->spec.traits.timeout, duration::zero(), 24h);
   call->spec.deadline = std::min(call->started + timeout, call->spec.deadline);
+  if (call->guard) apply_guard(*call);
   if (call->gate) return hold(std::move(call));
   if (auto* const hooks = interception_of(*call); hooks != nullptr && hooks->intercept(call)) return;
   enqueue(std::move(call));

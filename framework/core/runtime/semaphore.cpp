@@ -21,7 +21,8 @@ struct semaphore::holder {
 
 semaphore::waiting_line::waiting_line()
     : queue({.max_queue_size = std::numeric_limits<std::uint32_t>::max(), .has_adaptive_limit = false},
-            wall_clock_offset()) {}
+            wall_clock_offset()),
+      last_progress(now()) {}
 
 semaphore::permit semaphore::try_acquire() {
   const std::lock_guard lock(mutex_);
@@ -42,6 +43,11 @@ bool semaphore::enqueue(admission::queued_request request, std::weak_ptr<waiter>
   line_->queue.push(request, time);
   dispatch(lock);
   return true;
+}
+
+time_point semaphore::last_progress() {
+  const std::lock_guard lock(mutex_);
+  return line_ ? line_->last_progress : now();
 }
 
 void semaphore::prune(time_point now) {
@@ -88,6 +94,7 @@ void semaphore::dispatch(std::unique_lock<adaptive_mutex>& lock) {
       --available_;
       granted = std::make_shared<holder>(shared_from_this());
       granted->start = next;
+      line_->last_progress = time;
     } else if (next) {
       line_->queue.finish(*next, admission::request_queue::ending::abandoned, 0s, time);
     }

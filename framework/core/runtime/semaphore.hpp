@@ -46,6 +46,9 @@ class semaphore : public std::enable_shared_from_this<semaphore> {
   [[nodiscard]] bool enqueue(admission::queued_request request, std::weak_ptr<waiter> target,
                              std::size_t max_waiters);
 
+  /// Returns when a waiter last got a permit, or else when the waiting began.
+  time_point last_progress();
+
  private:
   struct holder;
   /// Exists only while the semaphore is contended, so that a mutex for each of many keys stays small.
@@ -54,7 +57,7 @@ class semaphore : public std::enable_shared_from_this<semaphore> {
 
     admission::request_queue queue;
     admission::id_table<std::weak_ptr<waiter>> entries;
-    time_point next_pruning{};
+    time_point next_pruning{}, last_progress;
   };
 
   void release(const holder& released);

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "base/rpc/load_report.hpp"
 #include "base/rpc/span_attributes.hpp"
@@ -54,6 +55,8 @@ class execution {
   }
 
   admission::request_queue::start queue_start;            // Used only by the `service_queue`.
+  admission::request_queue::visit_list visits;            // Likewise.
+  std::vector<std::uint64_t> features;                    // Caches `features_of`.
   bool shows_persistent_timeouts = false;                 // The result of `request_queue::finish`.
   std::uint64_t fingerprint = 0;                          // Caches `virtual_actors::fingerprint_of`.
   std::unique_ptr<rpc::span_attributes> span_attributes;  // May be null. Constant once `is_complete()`.

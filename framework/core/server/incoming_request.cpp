@@ -117,6 +117,19 @@ void incoming_request::note_shed(const admission::rejection& rejected) {
                                             std::memory_order_relaxed);
 }
 
+// A long poll stays in flight for reasons of its own, and an open stream has left the queue's count.
+service_queue* incoming_request::limiting_queue() const {
+  return head.method->is_long_poll || execution.is_complete() ? nullptr : execution.consumer().queue;
+}
+
+void incoming_request::begin_lasting_wait(const void* resource, time_point now) {
+  if (auto* const queue = limiting_queue()) queue->begin_wait(*this, resource, now);
+}
+
+void incoming_request::end_lasting_wait(const void* resource, duration waited, time_point now) {
+  if (auto* const queue = limiting_queue()) queue->end_wait(*this, resource, waited, now);
+}
+
 void incoming_request::begin_stream(time_point now) {
   response.begin_stream();
   execution.complete_with_stream(now);
@@ -147,6 +160,7 @@ void incoming_request::return_to_server() noexcept try {
     execution.set_running(false);
     notify_queue(runtime::now());
   }
+  if (response.withheld_) response.replace_withheld_text();
   if (!response.has_outcome() && !is_deferred) response.fail(failure_of_dropped(*this));
   if (!response.has_stream()) response.write_metadata(response.envelope);
   if (execution.has_started()) response.charge_to(head.caller->budget);

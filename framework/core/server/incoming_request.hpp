@@ -133,6 +133,10 @@ class incoming_request final : public runtime::queued_request, public detail::po
   bool try_start(queue_consumer consumer, time_point now);
   /// Records that a wait of the handler was shed. If the request then fails, it counts as rejected.
   void note_shed(const admission::rejection& rejected);
+  /// Record a wait of the handler for `resource` that cannot be shed, so that the queue sheds similar
+  /// requests before they start.
+  void begin_lasting_wait(const void* resource, time_point now);
+  void end_lasting_wait(const void* resource, duration waited, time_point now);
   /// Records that the handler has started streaming. For admission control, the request is then complete.
   void begin_stream(time_point now);
   /// Passes a stream event, such as a batch of items, from the handler to the server actor on the event loop.
@@ -146,6 +150,8 @@ class incoming_request final : public runtime::queued_request, public detail::po
 
  private:
   void notify_queue(time_point now);
+  /// Returns the queue that limits the requests like this one, or null.
+  service_queue* limiting_queue() const;
 
   std::atomic<bool> cancelled_{false};
   std::atomic<cancellation_listener*> listener_{nullptr};  // Owned by this object.

@@ -371,7 +371,7 @@ void request_dispatcher::write_load(incoming_request& request, const rpc::time_s
   load.spent = spent;
   // If the handler has run, the caller needs this flag to distinguish shedding from a handler's error.
   if (const auto* const rejected = request.response.rejection())
-    load.flags = load.flags | admission::load_flag_for(rejected->reason);
+    load.flags = load.flags | admission::load_flag_for(*rejected);
   request.response.envelope.set_load(load);
 }
 

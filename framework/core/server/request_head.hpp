@@ -36,6 +36,14 @@ struct sender {
 
   /// Without certificates, every caller counts as a node.
   bool is_node() const { return !peer_identity || peer_identity->kind == principal_kind::node; }
+  /// Returns true if the text of an uncaught exception may be sent to this caller. That of a durable message
+  /// is stored for operators. A gateway without a certificate gets it too, and applies the same rule to its
+  /// clients.
+  bool may_read_exceptions() const {
+    return is_stored || peer.authenticated_by == security::peer::authentication::shared_key ||
+           (peer_identity && peer_identity->kind == principal_kind::human_operator &&
+            peer.authenticated_by == security::peer::authentication::certified);
+  }
 };
 
 struct request_head : wire::request_head {

@@ -1,5 +1,7 @@
 #include "server/response.hpp"
 
+#include <utility>
+
 #include <troupe/detail/pool_allocator.hpp>
 
 #include "admission/admission_decision.hpp"
@@ -56,6 +58,25 @@ void response::begin_stream() {
   has_stream_ = true;
   stream_ = failed() ? stream::failed : stream::open;
   mark_succeeded();
+}
+
+void response::withhold(std::string text, std::string substitute) {
+  withheld_ = std::make_unique<withheld_text>(withheld_text{std::move(text), std::move(substitute)});
+}
+
+void response::replace_withheld_text() {
+  const auto withheld = std::move(withheld_);
+  const auto sent = envelope.failed();
+  // A long message has been cut off.
+  constexpr std::size_t compared_bytes = 64;
+  if (!sent || sent->is_message_public ||
+      sent->message.find(withheld->text.substr(0, compared_bytes)) == std::string_view::npos)
+    return;
+  envelope.fail({.code = sent->code,
+                 .outcome = sent->outcome,
+                 .advice = sent->advice,
+                 .message = withheld->substitute,
+                 .is_final = sent->is_final});
 }
 
 void response::complete() {

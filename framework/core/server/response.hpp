@@ -61,6 +61,9 @@ class response {
   capnp::AnyPointer::Builder results() { return envelope.results(); }
   /// Discards any results, and replaces any earlier failure.
   void fail(const failure& cause);
+  /// If the final failure quotes `text`, and the handler has not made it public, `substitute` replaces its
+  /// message. Until then, interceptors see the original.
+  void withhold(std::string text, std::string substitute);
   /// Accepts the current results, so that the handler is skipped.
   void mark_succeeded() { outcome_ = outcome::succeeded; }
   void write_metadata(wire::reply_envelope& destination) const {
@@ -92,8 +95,13 @@ class response {
   enum class outcome : std::uint8_t { pending, succeeded, failed };
   enum class stream : std::uint8_t { none, open, ended, failed };
 
+  struct withheld_text {
+    std::string text, substitute;
+  };
+
   void begin_stream();
   void complete();
+  void replace_withheld_text();
   void set_rejection(const admission::rejection& cause) {
     rejection_ = std::make_unique<admission::rejection>(cause);
   }
@@ -109,6 +117,7 @@ class response {
   bool has_stream_ = false;  // The event loop reads this while the handler may still change `stream_`.
   bool is_over_budget_ = false;
   std::unique_ptr<admission::rejection> rejection_;
+  std::unique_ptr<withheld_text> withheld_;
   std::shared_ptr<std::atomic<bool>> nested_retry_flag_;  // Null until the handler makes a call.
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/clock.hpp"
+#include "server/request_features.hpp"
 
 namespace troupe::server {
 
@@ -18,8 +19,9 @@ bool service_queue::push(request_ptr& request, time_point now) {
   entry.max_queue_delay = options_.max_queue_delay;
   const auto guard = lock();
   if (is_shared() && !has_running_instance()) return false;
+  const auto features = queue_.has_bottlenecks() ? features_of(*request) : admission::request_features();
   entry.id = requests_.add(std::move(request));
-  queue_.push(entry, now);
+  queue_.push(entry, now, features);
   wake_instance();
   return true;
 }
@@ -142,6 +144,25 @@ void service_queue::record_resumed_work(duration work) {
   queue_.record_resumed_work(work);
 }
 
+void service_queue::begin_wait(incoming_request& request, const void* resource, time_point now) {
+  auto& run = request.execution;
+  const auto features = features_of(request);
+  const auto guard = lock();
+  queue_.begin_wait(run.queue_start, run.visits, resource, features, now);
+  apply_new_limit();
+}
+
+void service_queue::end_wait(incoming_request& request, const void* resource, duration waited,
+                             time_point now) {
+  const auto guard = lock();
+  queue_.end_wait(request.execution.queue_start, request.execution.visits, resource, waited, now);
+  apply_new_limit();
+}
+
+void service_queue::apply_new_limit() {
+  queue_.apply_new_limit([this](std::uint32_t id) { return features_of(*requests_[id]); });
+}
+
 void service_queue::on_finished(incoming_request& request, time_point now) {
   using enum admission::request_queue::ending;
   const bool is_complete =
@@ -150,7 +171,8 @@ void service_queue::on_finished(incoming_request& request, time_point now) {
   const auto guard = lock();
   --instances_[request.execution.consumer().instance].unfinished;
   request.execution.shows_persistent_timeouts =
-      queue_.finish(request.execution.queue_start, is_complete ? completed : abandoned, work, now);
+      queue_.finish(request.execution.queue_start, is_complete ? completed : abandoned, work, now,
+                    request.execution.visits);
 }
 
 }  // namespace troupe::server

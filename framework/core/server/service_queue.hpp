@@ -63,6 +63,9 @@ class service_queue {
   /// cannot start to `dropped`.
   next_request pop(std::size_t instance, time_point now, std::vector<request_ptr>& dropped);
   bool empty() const;
+  /// See `request_queue::begin_wait`.
+  void begin_wait(incoming_request& request, const void* resource, time_point now);
+  void end_wait(incoming_request& request, const void* resource, duration waited, time_point now);
   /// Records that the handler of `request` has finished, opened its stream or been destroyed.
   void on_finished(incoming_request& request, time_point now);
 
@@ -87,6 +90,7 @@ class service_queue {
   bool should_leave_requests(const instance_state& instance) const;
   /// Wakes the idle instance with the fewest unfinished handlers, unless enough instances are waking up.
   void wake_instance();
+  void apply_new_limit();
   request_ptr start_next(std::size_t instance, time_point now, std::vector<request_ptr>& dropped);
 
   const admission::options options_;

@@ -44,6 +44,9 @@ struct call_error : error {
   /// True if a handler wrote `message` for its caller, with `ctx.fail(code, message)` or `application_error`.
   /// By default, a gateway shows no other message to external clients.
   bool is_message_public = false;
+  /// True if `message` quotes an exception of this process, as of a client interceptor. A handler that passes
+  /// the error on shows that message only to the callers that may read its own exceptions.
+  bool has_exception_text = false;
 
   /// Formats the error for a log, with one line per attempt:
   ///

@@ -1,11 +1,12 @@
 // Combinators for calls, tasks and other awaitables. `when_all` waits for all operations (fan-out), and
 // `when_any` for the first one, like Go's `select`. `with_timeout` ends a wait early, and `uninterruptible`
-// prevents a cancelled request from ending it.
+// protects steps that must all happen.
 //
 // An operation that loses a race or times out is abandoned. A task is destroyed at the `co_await` where it is
 // suspended: the destructors of its local variables run, and the rest of its code does not. A `readOnly` call
 // is cancelled. Any other call, and a job that has started on another thread, runs to its end, and its result
-// is discarded. A job of `on_thread` or `on_pool` keeps the task's locks until then.
+// is discarded. A job of `on_thread` or `on_pool` keeps the task's locks until then. A task that is in an
+// `uninterruptible` section is abandoned only after that section, and the combinator waits for it.
 // See framework/docs/guides/coroutines.md.
 #pragma once
 
@@ -153,19 +154,21 @@ await_value<task<T>> take_value(task<T>& finished) {
 }
 
 /// An awaiter that starts tasks in order and waits until a number of them have finished. It starts no further
-/// task once that number is reached. The awaiting coroutine must destroy the unfinished tasks before it
-/// suspends again.
+/// task once that number is reached. The awaiting coroutine must then call `abandon_rest` before it suspends
+/// again. The tasks must outlive the group.
 class task_group {
  public:
   explicit task_group(std::size_t required) : remaining_(required) {}
   task_group(const task_group&) = delete;
   task_group& operator=(const task_group&) = delete;
+  ~task_group();
 
   /// Throws `std::logic_error` if `member` is empty or has been started.
   template <class T>
   void add(task<T>& member) {
     const auto frame = task_access::claim(member);
-    members_.push_back({this, frame, &frame.promise()});
+    const auto destroy = [](void* owner) { *static_cast<task<T>*>(owner) = {}; };
+    members_.push_back({this, frame, &frame.promise(), &member, destroy});
   }
 
   struct awaiter {
@@ -176,14 +179,24 @@ class task_group {
   };
   awaiter operator co_await() { return {*this}; }
 
+  /// Destroys the unfinished tasks. Returns false if some are in an `uninterruptible` section, in which case
+  /// the caller must await `finish_sections`.
+  bool abandon_rest();
+  task<> finish_sections();
+
   /// Returns the position of the task that finished last.
   std::size_t last_finished() const { return last_finished_; }
 
  private:
   struct member_task {
     task_group* group;
-    std::coroutine_handle<> frame;
+    std::coroutine_handle<> frame;  // null once the task is abandoned
     task_promise_base* promise;
+    void* owner;  // the `task`
+    void (*destroy)(void* owner);
+    abandon_scope scope{};
+
+    void abandon_if_unfinished();
   };
 
   /// Returns false if enough tasks finished without suspending.
@@ -273,18 +286,12 @@ Variant take_winner(Tasks& tasks, std::size_t winner, std::index_sequence<Index.
   return std::move(*first);
 }
 
-template <class T>
-void abandon_if_unfinished(task<T>& entrant) {
-  const abandonment scope;
-  if (!entrant.done()) entrant = {};
-}
-
 template <class... T>
 task<std::variant<await_value<task<T>>...>> race(task<T>... entrants) {
   task_group group(1);
   (group.add(entrants), ...);
   co_await group;
-  (abandon_if_unfinished(entrants), ...);
+  if (!group.abandon_rest()) co_await group.finish_sections();
   std::tuple<task<T>...> tasks(std::move(entrants)...);
   co_return take_winner<std::variant<await_value<task<T>>...>>(tasks, group.last_finished(),
                                                                std::index_sequence_for<T...>());
@@ -293,11 +300,11 @@ task<std::variant<await_value<task<T>>...>> race(task<T>... entrants) {
 template <class T>
 task<when_any_result<await_value<task<T>>>> race_range(std::vector<task<T>> entrants) {
   if (entrants.empty()) throw std::invalid_argument("when_any() needs at least one operation");
-  task_group group(1);
   auto tasks = std::move(entrants);
+  task_group group(1);
   for (auto& member : tasks) group.add(member);
   co_await group;
-  for (auto& member : tasks) abandon_if_unfinished(member);
+  if (!group.abandon_rest()) co_await group.finish_sections();
   const auto winner = group.last_finished();
   co_return when_any_result<await_value<task<T>>>{winner, take_value(tasks[winner])};
 }
@@ -337,29 +344,39 @@ auto when_any(Range&& operations) {
 namespace detail {
 
 template <class T>
-task<T> ignore_cancellation(task<T> operation) {
-  co_await detach_from_cancellation();
+task<T> run_uninterruptibly(task<T> operation) {
+  uninterruptible_section section;
+  co_await section.enter();
   co_return co_await std::move(operation);
 }
 
+/// Sleeps even if the request is cancelled.
+task<> wait_out(duration delay);
+
+/// If `alarm` is set, its end replaces that of `limit`.
 template <class T>
-task<result<T>> race_with_timer(duration limit, task<T> operation) {
-  // Only the operation reacts to a cancellation. If it is uninterruptible, the time limit still applies.
-  auto timer = ignore_cancellation(as_task(sleep(limit)));
-  auto first = co_await race(std::move(operation), std::move(timer));
-  if (first.index() == 1)
+task<result<T>> race_with_timer(duration limit, task<T> operation, task<> alarm = {}) {
+  auto work = std::move(operation);
+  auto timer = alarm.done() ? wait_out(limit) : std::move(alarm);
+  task_group group(1);
+  group.add(work);
+  group.add(timer);
+  co_await group;
+  if (!group.abandon_rest()) co_await group.finish_sections();
+  if (!task_access::frame(work))
     co_return error{code::deadline_exceeded, "the operation did not finish within " + format_duration(limit)};
   if constexpr (std::is_void_v<T>)
-    co_return result<void>();
+    co_return take_value(work), result<void>();
   else
-    co_return result<T>(std::get<0>(std::move(first)));
+    co_return result<T>(take_value(work));
 }
 
 }  // namespace detail
 
 /// Returns a `fallible` operation that awaits `operation` for at most `limit`, and yields its value. After
 /// the limit, it throws `application_error` with DEADLINE_EXCEEDED, or yields that error from `result()`. An
-/// exception from `operation` is rethrown in both forms.
+/// exception from `operation` is rethrown in both forms. If the limit passes during an `uninterruptible`
+/// section, it waits for that section, and yields the value if `operation` ends with it.
 ///
 ///     const auto offer = co_await troupe::with_timeout(2s, offers_.receive());
 ///
@@ -369,11 +386,12 @@ auto with_timeout(saturated_duration limit, Operation&& operation) {
   return fallible(detail::race_with_timer(limit, detail::as_task(std::forward<Operation>(operation))));
 }
 
-/// Returns a task that awaits `operation`, whose waits do not end if the request is cancelled. Use it for
-/// steps that must not be left half done. An enclosing `with_timeout` or `when_any` can still abandon it.
+/// Returns a task that awaits `operation` to its end. No cancellation or load shedding interrupts its waits,
+/// and an enclosing `with_timeout`, `when_any` or time limit waits for it. Use it for steps that must all
+/// happen, and give any wait in it that may never end its own `with_timeout`.
 template <detail::awaitable Operation>
 auto uninterruptible(Operation&& operation) {
-  return detail::ignore_cancellation(detail::as_task(std::forward<Operation>(operation)));
+  return detail::run_uninterruptibly(detail::as_task(std::forward<Operation>(operation)));
 }
 
 }  // namespace troupe

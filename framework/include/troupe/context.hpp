@@ -11,6 +11,7 @@
 #include <concepts>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,7 +51,8 @@ namespace detail {
 struct context_access;
 }
 
-/// A context is valid until its handler finishes; do not keep a reference to it. Not thread-safe.
+/// A context works only in its own handler, and in the tasks that the handler awaits. Anywhere else, such as
+/// in a spawned task, a callback or a job on another thread, using it throws `std::logic_error`.
 ///
 /// A task that belongs to no request, such as a background task, has a context too. It has no caller,
 /// end user, metadata or trace, so those accessors return empty values. `fail` and `reject` throw
@@ -74,13 +76,17 @@ class context {
   /// including its streams. The gateway cancels the request at that time. Returns `never` if the client has
   /// set none, or if the call did not come from such a client.
   time_point client_deadline() const;
-  /// Returns true if the caller is no longer waiting for the response. The handler's waits then throw
-  /// `operation_cancelled`. A handler that computes for long without waiting should check this periodically.
+  /// Returns true if the caller is no longer waiting for the response. A long handler should check this where
+  /// it can stop safely; see framework/docs/guides/coroutines.md.
   ///
   /// If the caller cancels a request to a non-streaming `readOnly` method, the `readOnly` calls that the
   /// handler has made are cancelled too and fail with CANCELLED. If the caller timed out instead, those calls
   /// are not cancelled but left to expire at their deadline.
   bool cancelled() const;
+  /// Returns a token for a job of `on_thread` or `on_pool`. A stop is requested when the request is
+  /// cancelled, its deadline passes or its handler ends. The token is thread-safe, and may outlive the
+  /// context.
+  std::stop_token stop_token() const;
 
   /// Returns the request's criticality. Calls made with this context inherit it, unless their method declares
   /// its own.
@@ -147,6 +153,7 @@ class context {
   /// Returns a stub for the service that `Interface` declares, like `node::client`.
   template <class Interface>
   troupe::client<Interface> client() const {
+    require_running();
     return troupe::client<Interface>(channel_);
   }
   /// Returns a stub for the virtual actor `key`, whose calls use this context.
@@ -211,8 +218,9 @@ class context {
   /// The same as `troupe::sleep`: `co_await ctx.sleep(20ms)`.
   auto sleep(saturated_duration delay) const { return troupe::sleep(delay); }
 
-  /// Starts a background task on the service's actor. The task may outlive the handler, so it must not use
-  /// this context. A graceful shutdown cancels it after the drain, and exceptions that it throws are logged.
+  /// Starts a background task on the service's actor. The task may outlive the handler, so it cannot use
+  /// this context. A graceful shutdown cancels it after the drain. An exception that it throws is logged, and
+  /// restarts the service if `on_start` has spawned the task.
   /// In a virtual actor, the task starts after the current handler has finished, or never if the actor is
   /// deactivated first, and `hosting.actors.turn_timeout` limits it. Throws `application_error` in a
   /// streaming or interleaved handler of a virtual actor.
@@ -244,6 +252,11 @@ class context {
  private:
   friend struct detail::context_access;
 
+  /// Compares only addresses, because this object may have been destroyed.
+  void require_running() const {
+    if (detail::handler_scope::current != this) throw_foreign_use();
+  }
+  [[noreturn]] static void throw_foreign_use();
   cancellation_scope& cancellation() const;
   void fail_with_advice(const call_error& failure);
   void add_response_metadata(bool is_header, std::string_view key, std::string_view value);
@@ -261,9 +274,9 @@ class context {
   background_state* background_ = nullptr;  // set if `request_` is null
   const detail::channel_ptr& channel_;
   handler_host& host_;
-  activation_interface* activation_ = nullptr;  // null unless a virtual actor handles the request
-  bool is_interleaved_ = false;                 // the handler runs outside the turns of `activation_`
-  std::shared_ptr<spdlog::logger> log_;         // created on first use
+  activation_interface* activation_ = nullptr;   // null unless a virtual actor handles the request
+  bool is_interleaved_ = false;                  // the handler runs outside the turns of `activation_`
+  mutable std::shared_ptr<spdlog::logger> log_;  // created on first use
   std::shared_ptr<detail::handler_stream> stream_;
   /// The waits and calls that a cancellation ends. Owned by the request or by `background_`, and null until
   /// it is needed.
@@ -274,6 +287,11 @@ class context {
 /// Gives framework code access to the private members of a `context`. Not part of the public API.
 struct detail::context_access {
   static bool has_request(const context& ctx) { return ctx.request_ != nullptr; }
+  static void require_running(const context& ctx) { ctx.require_running(); }
+  // Unlike the members of `context`, these three also work outside its handler.
+  static bool is_cancelled(const context& ctx);
+  static time_point deadline(const context& ctx);
+  static spdlog::logger& log(const context& ctx);
   static cancellation_scope& cancellation(const context& ctx) { return ctx.cancellation(); }
   /// REQUIRES: `has_request(ctx)`.
   static request_record& request(const context& ctx) { return *ctx.request_; }

@@ -155,8 +155,13 @@ using offloaded_job = std::function<void(std::exception_ptr)>;
 
 enum class pool_kind : bool { worker, blocking };
 
+enum class wait_kind : bool {
+  local,  // ends by itself, so it does not fail in a handler that may write
+  io,     // is part of an operation that can fail anyway, so it is cancelled and shed in any handler
+};
+
 /// Waits for a thread of `pool`, and starts `job` on it. If the task throws, the job never runs.
-task<> start_job(pool_kind pool, offloaded_job job);
+task<> start_job(pool_kind pool, offloaded_job job, wait_kind kind = wait_kind::local);
 
 /// Runs `work` on a thread of `pool`, and returns its result.
 template <class Work>
@@ -179,14 +184,13 @@ task<std::invoke_result_t<Work&>> offload(Work work, pool_kind pool) {
 
 /// Runs `work(arguments...)` on the node's thread pool for blocking work, with copies of the arguments.
 /// Awaiting the returned task yields the result or rethrows the exception. Once the job has started, the task
-/// waits for it even if the request is cancelled.
+/// waits for it even if the request is cancelled. To let the job end early, pass it `context::stop_token`.
 ///
 /// If all `server.max_blocking_threads` threads are busy, the job waits for one as for a permit of an
-/// `async_semaphore`. If that wait throws, the job has not run. It also throws `application_error` with
-/// RESOURCE_EXHAUSTED if the queue is full. A stopping node waits for running jobs and discards queued ones.
-/// The queue holds 10,000 jobs. Normal requests may fill 90% of it, and sheddable requests and background
-/// tasks 70%.
-/// REQUIRES: called from a handler.
+/// `async_semaphore`. If that wait throws, the job has not run. A wait that can be cancelled also throws
+/// `application_error` with RESOURCE_EXHAUSTED if the queue of 10,000 jobs is full. Normal requests may fill
+/// 90% of it, and sheddable requests and background tasks 70%. A stopping node waits for running jobs and
+/// discards queued ones. REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_thread(Work&& work, Arguments&&... arguments) {
   return detail::offload(
@@ -194,9 +198,8 @@ auto on_thread(Work&& work, Arguments&&... arguments) {
       detail::pool_kind::blocking);
 }
 
-/// Like `on_thread`, but runs CPU-bound work on the node's worker pool. That pool has only `pool_threads`
-/// threads, so `work` must not block.
-/// REQUIRES: called from a handler.
+/// Like `on_thread`, but for CPU-bound work. At most `pool_threads` such jobs run at once, on threads that
+/// run no handlers. REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_pool(Work&& work, Arguments&&... arguments) {
   return detail::offload(

@@ -28,8 +28,8 @@ class semaphore;
 /// A counting semaphore that lets at most `permits` handlers proceed at a time. It is thread-safe, so several
 /// instances or services may share one object.
 ///
-/// Waiting for a permit is queue time. Waiters are served in FIFO order until one has waited for 20 ms. After
-/// that, they are reordered and shed like requests; see framework/docs/concepts/overload-control.md.
+/// Waiting for a permit is queue time. Waiters are served in FIFO order until one has waited for 20 ms, and
+/// then by criticality and fairness; see framework/docs/concepts/overload-control.md.
 class async_semaphore {
  public:
   explicit async_semaphore(std::size_t permits);
@@ -52,9 +52,10 @@ class async_semaphore {
   /// Returns a task that yields a `permit` as soon as one is available. Throws `std::logic_error` if called
   /// outside a handler.
   ///
-  /// Awaiting it throws `operation_cancelled` if the request is cancelled first. It throws
-  /// `application_error` with RESOURCE_EXHAUSTED if the request is shed, or with DEADLINE_EXCEEDED if its
-  /// deadline passes in the queue. Inside `uninterruptible`, it throws none of these.
+  /// A handler that may write gets its permit even if its request is cancelled or late. In a `readOnly`
+  /// handler or a background task, awaiting it throws `operation_cancelled` after a cancellation. In a
+  /// `readOnly` handler, it also throws `application_error` with RESOURCE_EXHAUSTED if the request is shed,
+  /// or with DEADLINE_EXCEEDED if its deadline passes. Inside `uninterruptible`, it throws none of these.
   task<permit> acquire();
 
  private:
@@ -153,7 +154,10 @@ struct wakeup_awaiter : permit_awaiter {
       : permit_awaiter({std::shared_ptr<void>(), &pool}, entry) {
     can_share_ = can_share;
   }
-  void await_suspend(std::coroutine_handle<> coroutine) { permit_awaiter::await_suspend(coroutine); }
+  void await_suspend(awaiting_coroutine coroutine) {
+    coroutine.cancellation = nullptr;
+    permit_awaiter::await_suspend(coroutine);
+  }
 };
 
 }  // namespace detail

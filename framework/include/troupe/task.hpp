@@ -7,8 +7,8 @@
 //
 // A task is lazy: it starts when it is awaited, runs on the awaiting actor, and passes its result or
 // exception to the awaiter. Destroying a task destroys its coroutine frame and all tasks that it is awaiting,
-// so no handler outlives its actor. If the request is cancelled, the waits of the handler and of the tasks
-// that it awaits throw `operation_cancelled`; see framework/docs/guides/coroutines.md.
+// so no handler outlives its actor. framework/docs/guides/coroutines.md explains which waits a cancellation
+// ends.
 #pragma once
 
 #include <concepts>
@@ -24,6 +24,11 @@
 
 #if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
 #error "GCC 12 miscompiles coroutines. Use GCC 13 or Clang 19; on Debian 12, run: sudo apt install clang-19"
+#endif
+// CMake tests the compiler and defines this macro. Other build systems run no test, and every known GCC
+// fails it.
+#if defined(__GNUC__) && !defined(__clang__) && !defined(TROUPE_ALLOW_MISCOMPILED_CO_AWAIT)
+#error "GCC miscompiles a conditional co_await. Use Clang 19, or pass -DTROUPE_ALLOW_MISCOMPILED_CO_AWAIT"
 #endif
 
 // Two mistakes are compile errors, also in the rest of any file that includes this header. A handler without
@@ -44,8 +49,7 @@ class [[nodiscard("a task does not start until you co_await it")]] task;
 
 namespace detail {
 
-/// Records whose handler this thread is running, for crash reports and for calls that are made without a
-/// context. `running` may be null.
+/// Records whose handler this thread is running. Only that context may be used. `running` may be null.
 class handler_scope {
  public:
   explicit handler_scope(const context* running) : previous_(std::exchange(current, running)) {}
@@ -76,6 +80,15 @@ class discard_scope {
 template <class T>
 inline constexpr bool holds_outcomes = false;
 
+class abandon_scope;
+
+/// What a task inherits from the coroutine that awaits it. Each member may be null.
+struct task_environment {
+  const context* owner = nullptr;         // of the handler or hook that the task is part of
+  const context* cancellation = nullptr;  // whose cancellation interrupts the task's waits
+  abandon_scope* scope = nullptr;         // the innermost one around the task
+};
+
 class task_promise_base : public pool_allocated {
  public:
   std::suspend_always initial_suspend() noexcept { return {}; }
@@ -101,14 +114,7 @@ class task_promise_base : public pool_allocated {
     on_done_ = on_done;
     on_done_argument_ = argument;
   }
-  /// The context of the handler or hook that this coroutine is part of, or null.
-  const context* owner() const { return owner_; }
-  /// The context whose cancellation interrupts this coroutine's waits, or null if nothing does.
-  const context* cancellation() const { return cancellation_; }
-  void set_context(const context* owner, const context* cancellation) {
-    owner_ = owner;
-    cancellation_ = cancellation;
-  }
+  task_environment& environment() { return environment_; }
   std::exception_ptr failure() const { return failure_; }
   /// Destroys `frame`, which this promise belongs to. Only a task that has succeeded can have forgotten work.
   void destroy(std::coroutine_handle<> frame) const {
@@ -128,43 +134,45 @@ class task_promise_base : public pool_allocated {
   std::coroutine_handle<> continuation_;
   void (*on_done_)(void*) = nullptr;
   void* on_done_argument_ = nullptr;
-  const context* owner_ = nullptr;
-  const context* cancellation_ = nullptr;
+  task_environment environment_;
   std::exception_ptr failure_;
   bool started_ = false;
 };
 
 /// The parameter type of an `await_suspend` that needs to know what may cancel the awaiting coroutine.
-struct awaiting_coroutine {
+struct awaiting_coroutine : task_environment {
   template <class Promise>
   awaiting_coroutine(std::coroutine_handle<Promise> frame) : handle(frame) {
-    if constexpr (std::derived_from<Promise, task_promise_base>) {
-      owner = frame.promise().owner();
-      cancellation = frame.promise().cancellation();
-    }
+    if constexpr (std::derived_from<Promise, task_promise_base>)
+      static_cast<task_environment&>(*this) = frame.promise().environment();
   }
 
   awaiting_coroutine() = default;
 
   void resume() const {
-    const handler_scope scope(owner);
+    const handler_scope running(owner);
     handle.resume();
   }
 
   std::coroutine_handle<> handle;
-  const context* owner = nullptr;
-  const context* cancellation = nullptr;
 };
 
-/// Awaiting this makes the rest of the current task uninterruptible. It does not suspend.
-struct detach_from_cancellation {
+/// Awaiting this yields the environment of the current task, which the task may change. It does not suspend.
+struct this_task {
   bool await_ready() const noexcept { return false; }
   template <class Promise>
-  bool await_suspend(std::coroutine_handle<Promise> frame) const noexcept {
-    frame.promise().set_context(frame.promise().owner(), nullptr);
+  bool await_suspend(std::coroutine_handle<Promise> frame) noexcept {
+    environment = &frame.promise().environment();
     return false;
   }
-  void await_resume() const noexcept {}
+  task_environment& await_resume() const noexcept { return *environment; }
+
+  task_environment* environment = nullptr;
+};
+
+/// Awaiting this keeps a cancellation from interrupting the rest of the current task.
+struct detach_from_cancellation : this_task {
+  void await_resume() const noexcept { environment->cancellation = nullptr; }
 };
 
 struct task_access;
@@ -224,7 +232,7 @@ class [[nodiscard("a task does not start until you co_await it")]] task {
       /// transfer a tail call, so a loop over tasks that complete synchronously would overflow the stack.
       bool await_suspend(detail::awaiting_coroutine caller) noexcept {
         const auto frame = owned.frame_;
-        frame.promise().set_context(caller.owner, caller.cancellation);
+        frame.promise().environment() = caller;
         frame.resume();
         if (frame.done()) return false;
         frame.promise().set_continuation(caller.handle);
@@ -247,9 +255,14 @@ class [[nodiscard("a task does not start until you co_await it")]] task {
   // task's waits. Throws as `co_await` does.
   void start(void (*on_done)(void*) = nullptr, void* argument = nullptr,
              const context* cancellation = nullptr) {
+    start_in({cancellation, cancellation}, on_done, argument);
+  }
+  // Like `start`, for a task that is part of another one.
+  void start_in(const detail::task_environment& environment, void (*on_done)(void*) = nullptr,
+                void* argument = nullptr) {
     claim();
     frame_.promise().set_on_done(on_done, argument);
-    frame_.promise().set_context(cancellation, cancellation);
+    frame_.promise().environment() = environment;
     detail::awaiting_coroutine(frame_).resume();
   }
   /// Returns true if the task has finished or is empty.

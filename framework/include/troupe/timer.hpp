@@ -37,6 +37,7 @@ class [[nodiscard("nothing waits until you co_await this")]] sleep_awaiter : pub
   duration delay_;
   std::shared_ptr<runtime::run_queue> queue_;   // null until the coroutine suspends
   std::pair<time_point, std::uint64_t> timer_;  // a `timer_table::id`
+  std::shared_ptr<void> last_resort_;           // see `give_up_if_overdue`
 };
 
 }  // namespace detail
@@ -45,8 +46,9 @@ class [[nodiscard("nothing waits until you co_await this")]] sleep_awaiter : pub
 /// service run in the meantime. A virtual actor, however, starts no other handler for the same key. In a
 /// simulation, the delay passes in virtual time.
 ///
-/// Awaiting it throws `operation_cancelled` if the request is cancelled, and `std::logic_error` outside a
-/// service.
+/// In a `readOnly` handler, a long poll or a background task, awaiting it throws `operation_cancelled` after
+/// a cancellation. Any other handler sleeps on, for up to a minute after its deadline. Throws
+/// `std::logic_error` outside a service.
 inline detail::sleep_awaiter sleep(saturated_duration delay) { return detail::sleep_awaiter(delay); }
 
 struct background_state;

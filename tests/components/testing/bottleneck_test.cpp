@@ -58,7 +58,7 @@ class work_service final : public bottleneck::WorkService {
       co_await use_permit(work);
       co_await sleep(1s);
     } else if (backend_.waits == style::poll_or_work && work == 0s) {
-      co_await sleep(1min);
+      co_await async_event().wait();
     } else if (backend_.waits == style::hot_key || backend_.waits == style::poll_or_work) {
       if (work > 0s) co_await use_permit(work);
     } else if (backend_.waits == style::uninterruptible) {
@@ -258,7 +258,7 @@ TEST_CASE("a wait for a semaphore is queue time, and a request that is shed ther
     add_replica(sim, style::semaphore);
     const auto work = sim.client<Work>();
     auto& counts = sim.make_fixture<call_counts>();
-    for (int i = 0; i < 200; ++i) work.run(100'000).timeout(2s).then(counts.callback());
+    for (int i = 0; i < 200; ++i) work.read(100'000).timeout(2s).then(counts.callback());
     sim.wait(550ms);
     const auto during = fetch_stats(sim, 0);
     CHECK(during.count("server_requests_queued") == during.count("server_requests_in_flight") - slots);
@@ -308,7 +308,7 @@ TEST_CASE("an uninterruptible wait is never shed") {
   simulate_once(1, [](simulation& sim) {
     const auto& replica = add_replica(sim, style::uninterruptible);
     auto& counts = sim.make_fixture<call_counts>();
-    for (int i = 0; i < 50; ++i) sim.client<Work>().run(100'000).timeout(1s).then(counts.callback());
+    for (int i = 0; i < 34; ++i) sim.client<Work>().run(400'000).timeout(1s).then(counts.callback());
     sim.wait(2s);
     CHECK(replica.running > 0);
     CHECK(counts.shed == 0);

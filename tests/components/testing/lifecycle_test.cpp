@@ -130,7 +130,7 @@ TEST_CASE("a shutdown ends on time although a request, a background task and on_
     sim.drain(0);
     sim.check(sim.now() - began < sim.options.drain_timeout + 200ms, "the node stops on time");
     sim.check(plan.events.size() == 1, "some time is reserved for on_stop");
-    sim.check(logged(sim, "a background task did not finish"), "the task is logged");
+    sim.check(logged(sim, "a task of on_start() did not finish"), "the task is logged");
     sim.check(logged(sim, "on_stop() threw an exception: the hook did not finish"), "the hook is logged");
   });
 }
@@ -258,3 +258,28 @@ TEST_CASE("requests go only to the instances that have started and are ready") {
 }
 
 }  // namespace lifecycle
+
+TEST_CASE("a task of on_start that throws restarts its service, and a task of a handler does not") {
+  lifecycle::check_simulation([](troupe::testing::simulation& sim) {
+    const auto fail_later = [](troupe::context&) -> troupe::task<> {
+      co_await troupe::sleep(std::chrono::seconds(5));
+      throw std::runtime_error("cannot write the item");
+    };
+    auto& plan = sim.make_fixture<lifecycle::script>();
+    plan.on_start = [&plan, fail_later](troupe::context& ctx) -> troupe::task<> {
+      if (plan.starts == 1) ctx.spawn(fail_later);
+      co_return;
+    };
+    plan.on_request = [fail_later](troupe::context& ctx) -> troupe::task<> {
+      co_return ctx.spawn(fail_later);
+    };
+    const auto worker = sim.host<lifecycle::scripted_worker>(1, &plan);
+    sim.wait(std::chrono::seconds(10));
+    sim.check(plan.starts == 2, "the service has restarted");
+    sim.check(lifecycle::logged(sim, "a task of on_start() threw an exception: cannot write"),
+              "it is logged");
+    worker.work(0).wait();
+    sim.wait(std::chrono::seconds(10));
+    sim.check(plan.starts == 2, "a handler's task is only logged");
+  });
+}

@@ -111,7 +111,7 @@ task<> change_randomly(number_map& map, model_map& model, random_source& random,
 /// Awaiting this makes the rest of the current task count as the handler of `owner`.
 struct become_handler : std::suspend_always {
   bool await_suspend(std::coroutine_handle<task<>::promise_type> frame) const {
-    frame.promise().set_context(detail::handler_scope::current = owner, nullptr);
+    frame.promise().environment() = {detail::handler_scope::current = owner};
     return false;
   }
 

@@ -2,6 +2,7 @@ troupe_add_test(admission
   SOURCES
     adaptive_limit_test.cpp
     admission_controller_test.cpp
+    bottleneck_test.cpp
     overload_state_test.cpp
     restart_backoff_test.cpp
     rate_limiter_test.cpp

@@ -3,6 +3,7 @@ troupe_add_test(api
     admission_test.cpp
     chain_test.cpp
     co_await_test.cpp
+    context_scope_test.cpp
     custom_metrics_test.cpp
     tracer_test.cpp
     offload_test.cpp
@@ -11,6 +12,7 @@ troupe_add_test(api
     interface_test.cpp
     connection_pool_test.cpp
     connection_replacement_test.cpp
+    lasting_waits_test.cpp
     misuse_test.cpp
     await_state_test.cpp
     stream_test.cpp
@@ -26,5 +28,5 @@ troupe_add_test(api
 include(annotation_combinations.cmake)
 write_annotation_combinations("${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")
 set(_TROUPE_IDL_USES_PRECOMPILED OFF)
-troupe_add_idl(troupe_test_api feed.capnp grown.capnp odd_names.capnp ring.capnp waits.capnp
+troupe_add_idl(troupe_test_api coins.capnp feed.capnp grown.capnp odd_names.capnp ring.capnp waits.capnp
   "${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")

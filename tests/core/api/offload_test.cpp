@@ -45,6 +45,14 @@ class offloading_service final : public lab::BenchService {
     } else if (scenario == "pool") {
       auto work = [text = payload] { return text; };
       results.text = co_await on_pool(work);
+    } else if (scenario == "compute") {
+      co_await on_pool(
+          [state = state_](const std::stop_token& stop) {
+            ++state->running;
+            while (!stop.stop_requested()) std::this_thread::sleep_for(1ms);
+            ++state->cancelled;
+          },
+          ctx.stop_token());
     } else if (scenario == "void") {
       co_await on_thread([] {});
     } else if (scenario == "throw") {
@@ -210,4 +218,23 @@ TEST_CASE("no request waits behind a blocked instance while another is free") {
   CHECK(lab::eventually([&] { return succeeded == 20; }));
   state->release = true;
   CHECK(lab::eventually([&] { return succeeded == 21; }));
+}
+
+TEST_CASE("handlers run while on_pool jobs occupy all of their threads, and the jobs stop with their calls") {
+  const auto state = std::make_shared<offload_state>();
+  auto options = lab::options_of("server");
+  options.pool_threads = 2;
+  node server(options);
+  server.host<offloading_service>({}, state);
+  const auto bench = server.client<lab::Bench>();
+  std::vector<pending_call> computations;
+  computations.reserve(2);
+  for (int i = 0; i < 2; ++i) computations.push_back(bench.relay("compute").timeout(1min).start([](auto) {}));
+  REQUIRE(lab::eventually([&] { return state->running == 2; }));
+  // A new service is constructed on the worker pool.
+  server.host<offloading_service>({.name = "other"}, state);
+  CHECK(server.client<lab::Bench>("other").relay("thread").timeout(10s).result().wait());
+  CHECK(state->cancelled == 0);
+  computations.clear();
+  CHECK(lab::eventually([&] { return state->cancelled == 2; }));
 }

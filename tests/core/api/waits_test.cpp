@@ -41,6 +41,9 @@ class runner final : public RunnerService {
     co_await items.open();
     co_await run_body(ctx);
   }
+  task<> writeInStream(context& ctx, sink<std::string> items) override {
+    return runInStream(ctx, std::move(items));
+  }
   task<> read(context&) override { return finish_later(); }
   task<> write(context&) override { return finish_later(); }
   task<> count(context&, sink<std::string> items) override {
@@ -228,7 +231,7 @@ TEST_CASE("with_timeout yields the result, the exception or DEADLINE_EXCEEDED") 
     const auto early = co_await with_timeout(1s, value_after(10ms, 7)).result();
     test.sim->check(*early == 7, "the result arrives");
     const auto start = steady_now();
-    const auto late = co_await with_timeout(1s, uninterruptible(wait_forever())).result();
+    const auto late = co_await uninterruptible(with_timeout(1s, wait_forever()).result());
     test.sim->check(late.error().code == code::deadline_exceeded, "the time expires");
     test.sim->check(steady_now() - start >= 1s && steady_now() - start < 1010ms, "it expires on time");
     const auto foreign = co_await with_timeout(0s, std::suspend_always()).result();
@@ -277,7 +280,7 @@ TEST_CASE("a stream is cancelled if its caller stopped waiting before it opened"
   CHECK(
       with_runner(endless_waits.at("event"), [](simulation& sim, scenario& test, const client<Runner>& stub) {
         sim.run(1, [&](std::size_t) -> task<> {
-          (void)co_await when_any(stub.runInStream(), std::suspend_never());
+          (void)co_await when_any(stub.writeInStream(), std::suspend_never());
           co_await sleep(1s);
         });
         sim.check(test.running == 0 && test.cancelled == 1, "the handler ends");

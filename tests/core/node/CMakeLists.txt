@@ -2,6 +2,7 @@ troupe_add_test(node
   SOURCES
     certificate_test.cpp
     cluster_test.cpp
+    exception_text_test.cpp
     greedy_test.cpp
     hostile_test.cpp
     joining_test.cpp

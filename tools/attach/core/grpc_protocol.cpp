@@ -100,8 +100,11 @@ call_result result_of(const http::client_stream& stream) {
   if (status == code::cancelled && stream.followed_goaway && &trailers == &stream.headers)
     return {{code::unavailable, "the gRPC server has cancelled the call while closing the connection"},
             outcome::lost};
-  // gRPC libraries report an unhandled exception as UNKNOWN, with its text. They never add details.
-  const bool may_be_exception = status == code::unknown && trailers.count(status_details_trailer) == 0;
+  // gRPC libraries report an unhandled exception as UNKNOWN, with its text, and much middleware does so as
+  // INTERNAL or DATA_LOSS. Neither adds details.
+  const bool may_be_exception =
+      (status == code::unknown || status == code::internal || status == code::data_loss) &&
+      trailers.count(status_details_trailer) == 0;
   return {.status = {status, decode_status_message(trailers.get("grpc-message"))},
           .is_from_server = true,
           .is_message_public = !may_be_exception};

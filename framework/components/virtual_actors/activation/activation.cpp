@@ -9,6 +9,7 @@
 #include <troupe/ids.hpp>
 
 #include "api/background_tasks.hpp"
+#include "api/context_switch.hpp"
 #include "api/handler_host.hpp"
 #include "api/time_limit.hpp"
 #include "api/tracer.hpp"
@@ -22,19 +23,6 @@
 namespace troupe::virtual_actors {
 
 namespace {
-
-/// Awaiting this makes the rest of the current task belong to `owner`, which can interrupt its waits. It does
-/// not suspend.
-struct use_context {
-  bool await_ready() const noexcept { return false; }
-  bool await_suspend(std::coroutine_handle<task<>::promise_type> frame) const noexcept {
-    frame.promise().set_context(owner, owner);
-    return false;
-  }
-  void await_resume() const noexcept {}
-
-  const context* owner;
-};
 
 constexpr std::size_t max_reminder_name_bytes = 1024;
 constexpr std::size_t migration_batch_bytes = 4 << 20;
@@ -127,6 +115,7 @@ activation::~activation() {
   // Destroy the spawned tasks first, because they refer to the user's object. Destroy the object next,
   // because it refers to the other members.
   const detail::discard_scope scope;
+  end_guard();
   if (cold_) cold_->spawned.clear();
   object_.reset();
 }
@@ -188,11 +177,9 @@ task<> activation::run_hook(const char* subject, task_function hook, std::string
   KJ_DEFER(running_hook_ = nullptr; scheduling.turn_name = outer_name);
   // The hook does not inherit the cancellation of a call, because `on_activate` also serves the calls that
   // are queued behind the first one.
-  co_await use_context{ctx.get()};
-  const auto* const outer = std::exchange(detail::handler_scope::current, ctx.get());
-  KJ_DEFER(if (detail::handler_scope::current == ctx.get()) detail::handler_scope::current = outer);
-  const auto first = co_await when_any(hook(*ctx), wait_for_deadline(hook_state));
-  if (first.index() == 1) throw time_limit_error(limit, subject, "hosting.actors.turn_timeout");
+  const context_switch in_hook(co_await detail::this_task(), *ctx);
+  const auto outcome = co_await detail::race_with_timer(limit, hook(*ctx), wait_for_deadline(hook_state));
+  if (!outcome) throw time_limit_error(limit, subject, "hosting.actors.turn_timeout");
   detail::context_access::throw_if_work_was_dropped(*ctx);
   clear_suspect(storage_, hook_state.name);
 }
@@ -261,10 +248,6 @@ task<> activation::settle() {
   co_await detail::detach_from_cancellation();
   co_await wait_for_gate(gate());
   while (scheduling.unsent_responses > 0 && !end_reason()) co_await signals().wait_for_update();
-}
-
-void activation::spawn(task<> work) {
-  spawn([held = std::make_shared<task<>>(std::move(work))](context&) { return std::move(*held); });
 }
 
 void activation::spawn(task_function work) {
@@ -355,6 +338,21 @@ task<result<std::optional<logged_call>>> activation::find_earlier_attempt(const 
   co_return earlier;
 }
 
+std::shared_ptr<runtime::repeat_guard> activation::repeat_guard() {
+  if (call_ == nullptr || !call_->may_be_repetition()) return nullptr;
+  auto& guard = cold_fields().guard;
+  if (!guard && !has_committed_early_) guard = std::make_shared<nested_call_guard>(storage_, *call_);
+  return guard;
+}
+
+std::exception_ptr activation::find_refusal() const {
+  return cold_ && cold_->guard ? cold_->guard->refusal() : nullptr;
+}
+
+void activation::end_guard() {
+  if (cold_ && cold_->guard) std::exchange(cold_->guard, nullptr)->end();
+}
+
 crash_recorder activation::make_crash_recorder(const context& ctx, bool is_for_callback) {
   const bool is_hook = !detail::context_access::has_request(ctx);
   if (is_hook && running_hook_ == nullptr) return nullptr;
@@ -394,6 +392,7 @@ task<bool> activation::begin_delivery(std::uint64_t token) {
 
 task<> activation::complete_call(capnp::AnyPointer::Reader results, rpc::response_metadata metadata) {
   if (is_delivery_) co_return messages().record_success();
+  if (const auto refusal = find_refusal()) std::rethrow_exception(refusal);
   if (cold_) clear_suspect(storage_, cold_->suspect_call);
   if (call_ == nullptr) co_return;
   logged_call call{*call_, call_outcome::COMPLETED, flat_struct::copy_of(results), std::move(metadata)};
@@ -403,13 +402,19 @@ task<> activation::complete_call(capnp::AnyPointer::Reader results, rpc::respons
   co_await record_call(storage_, std::move(call));
 }
 
-task<> activation::fail_call() {
+task<std::exception_ptr> activation::fail_call() {
   roll_back();
-  if (end_reason()) co_return;
+  const auto refusal = find_refusal();
+  if (refusal)
+    runtime().log_error("a retried call to " + name() + " fails with ABORTED, because it calls " +
+                        cold_->guard->refused_target() +
+                        ", which is not idempotent; use send_message(), or pass an idempotency key");
+  if (end_reason()) co_return refusal;
   if (cold_) clear_suspect(storage_, cold_->suspect_call);
   if (call_ != nullptr && call_->may_be_repetition() && !has_committed_early_)
     co_await record_call(storage_, {*call_, call_outcome::NO_EFFECT});
   co_await commit_turn();
+  co_return refusal;
 }
 
 task<> activation::fail_delivery(error failure) {
@@ -429,6 +434,7 @@ void activation::roll_back() {
 task<> activation::commit() {
   if (const auto* const running = detail::handler_scope::current)
     detail::context_access::throw_if_work_was_dropped(*running);
+  if (const auto refusal = find_refusal()) std::rethrow_exception(refusal);
   ++changes().items.revision;
   if (call_ != nullptr) co_await record_call(storage_, {*call_, call_outcome::PARTIAL});
   co_await resolve_changes();
@@ -437,6 +443,7 @@ task<> activation::commit() {
   seal_changes();
   has_committed_early_ = call_ != nullptr;
   co_await storage_.wait_until_durable();
+  if (!find_refusal()) end_guard();
 }
 
 task<> activation::commit_turn() {
@@ -501,6 +508,7 @@ void activation::seal_changes() {
 }
 
 void activation::end_turn() {
+  end_guard();
   roll_back();
   storage_.reap();
   scheduling.turn_name = {};

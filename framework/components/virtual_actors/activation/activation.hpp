@@ -4,6 +4,7 @@
 // The activation ends when its storage fails, and the next call creates a new one.
 #pragma once
 
+#include <exception>
 #include <list>
 #include <map>
 #include <memory>
@@ -22,6 +23,7 @@
 #include "virtual_actors/transaction/collection_edits.hpp"
 #include "virtual_actors/transaction/due_entries.hpp"
 #include "virtual_actors/transaction/message_delivery.hpp"
+#include "virtual_actors/transaction/nested_calls.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -77,10 +79,11 @@ class activation final : public activation_interface, private actor_storage::lis
   /// Activates the actor, and makes the rest of the turn belong to the message that is being delivered with
   /// `token`. Returns false if there is no such message.
   task<bool> begin_delivery(std::uint64_t token);
-  /// Adds the success of the call or message to the turn's changes.
+  /// Adds the success of the call or message to the turn's changes. Throws if one of its calls was refused.
   task<> complete_call(capnp::AnyPointer::Reader results, rpc::response_metadata metadata);
   /// Discards the turn's changes, because its handler has failed, and commits that outcome if it matters.
-  task<> fail_call();
+  /// Yields the error that must replace the handler's if one of its calls was refused, and otherwise null.
+  task<std::exception_ptr> fail_call();
   /// Commits the failure of the message that this turn has accepted, if any. Call it if the activation is
   /// about to end, because the inbox can then no longer do that.
   task<> fail_delivery(error failure);
@@ -139,7 +142,6 @@ class activation final : public activation_interface, private actor_storage::lis
   void send_message(router::outgoing_call& message, duration delay) override;
   void set_expiry(std::optional<duration> delay) override;
   void delete_actor() override;
-  void spawn(task<> work) override;
   void spawn(task_function work) override;
   wire::waiting_turn identify_turn() override;
 
@@ -184,6 +186,7 @@ class activation final : public activation_interface, private actor_storage::lis
     std::string firing_reminder;  // its entry's name; cleared if a sealed change touches the entry
     std::string suspect_call;     // the name of this turn's call, if it may be a suspect
     change_signals signals;
+    std::shared_ptr<nested_call_guard> guard;  // of the current turn
   };
 
   /// What the current turn has changed, but has not staged yet.
@@ -216,6 +219,10 @@ class activation final : public activation_interface, private actor_storage::lis
   void seal_changes();
   /// Discards the turn's uncommitted changes.
   void roll_back();
+  std::shared_ptr<runtime::repeat_guard> repeat_guard() override;
+  /// See `nested_call_guard::refusal`.
+  std::exception_ptr find_refusal() const;
+  void end_guard();
   /// Runs a hook or a spawned task with a context of its own, within `hosting.actors.turn_timeout`.
   /// A crash counts against `work`, or against `subject` if that is empty.
   task<> run_hook(const char* subject, task_function hook, std::string work = {});

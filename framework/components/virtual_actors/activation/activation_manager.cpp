@@ -10,7 +10,6 @@
 #include <troupe/combinators.hpp>
 #include <troupe/detail/api/exception_message.hpp>
 
-#include "api/queued_waits.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe::virtual_actors {
@@ -35,6 +34,9 @@ task<> wait_for_event(async_event event) {
 /// Runs the work of `request`, and waits until all that it may have seen is durable. Never finishes if the
 /// activation ends first.
 task<> finish_durably(activation& actor, const turn& request) {
+  // An interleaved handler changes nothing, and must not outlive its actor even in an uninterruptible
+  // section.
+  (co_await detail::this_task()).scope = nullptr;
   std::exception_ptr thrown;
   try {
     co_await request.work(actor);
@@ -59,10 +61,16 @@ struct join_task {
   task<>* work;
 };
 
-/// Waits until `work`, a suspended turn of `actor`, has finished. If that takes longer than `limit`, destroys
-/// `work`, rolls the turn back, logs it and throws `application_error`.
+/// Waits until `work`, for which `join_task` no longer waits, is outside of its uninterruptible `sections`.
+task<> finish_sections(task<>& work, detail::abandon_scope& sections) {
+  detail::task_access::frame(work).promise().set_continuation(nullptr);
+  return detail::close_scopes({&sections});
+}
+
+/// Waits until `work`, a suspended turn of `actor`, has finished. If that takes longer than `limit`, waits
+/// for its open `sections`, destroys it, rolls the turn back, logs that and throws `application_error`.
 task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& work,
-                   std::optional<duration> limit) {
+                   detail::abandon_scope& sections, std::optional<duration> limit) {
   if (!limit) co_return co_await join_task{&work};
   for (auto left = *limit; left > 0s;) {
     const auto started = runtime.now();
@@ -71,6 +79,8 @@ task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& wo
     const auto migrated_at = actor.scheduling.migrated_at;
     left = migrated_at > started ? migrated_at + *limit - runtime.now() : 0s;
   }
+  co_await finish_sections(work, sections);
+  if (work.done()) co_return;
   work = {};
   const auto message = "a handler of " + actor.name() + " did not finish within " + format_duration(*limit) +
                        " (hosting.actors.turn_timeout); its uncommitted changes were discarded";
@@ -123,8 +133,9 @@ class turn_wait {
 }  // namespace
 
 task<> run_read(activation& actor, const context& ctx, task<> handler) {
+  detail::abandon_scope sections;
   auto running = std::move(handler);  // unlike a parameter, it is destroyed when this coroutine finishes
-  running.start(nullptr, nullptr, co_await current_cancellation());
+  running.start_in(sections.nest_in(co_await detail::this_task()));
   if (running.done()) co_return void(detail::take_value(running));
   // A read that has overtaken a waiting turn invites no others, so that reads cannot starve that turn. A
   // read that is suspected of a crash needs a turn of its own.
@@ -135,8 +146,13 @@ task<> run_read(activation& actor, const context& ctx, task<> handler) {
   state.inviting_reads += invites;
   KJ_DEFER(state.inviting_reads -= invites);
   if (invites) state.joined_reads += state.waiters.wake_sharers();
-  const auto first = co_await when_any(join_task{&running}, sleep(ctx.remaining()));
-  if (first.index() == 1)
+  try {
+    (void)co_await when_any(join_task{&running}, sleep(ctx.remaining()));
+  } catch (const operation_cancelled&) {
+    if (!sections.has_open_section()) throw;
+  }
+  if (!running.done()) co_await finish_sections(running, sections);
+  if (!running.done())
     throw framework_error(code::deadline_exceeded,
                           "a read of " + actor.name() + " did not finish by its deadline");
   detail::take_value(running);
@@ -196,15 +212,16 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
         co_return std::move(*redirect);
       }
     }
+    detail::abandon_scope sections;
     auto work = request.work(*actor);
-    work.start(nullptr, nullptr, co_await current_cancellation());
-    if (!work.done()) co_await finish_turn(runtime_, *actor, work, request.time_limit);
+    work.start_in(sections.nest_in(co_await detail::this_task()));
+    if (!work.done()) co_await finish_turn(runtime_, *actor, work, sections, request.time_limit);
     detail::take_value(work);
     if (actor->has_changes()) co_await actor->commit_turn();
   } catch (const restart_service& restart) {
     must_restart = true;
     thrown = std::make_exception_ptr(
-        framework_error(code::internal, actor->name() + " is being restarted: " + restart.what()));
+        private_error(code::internal, actor->name() + " is being restarted: " + restart.what()));
   } catch (...) {
     thrown = std::current_exception();
   }
@@ -610,7 +627,7 @@ task<turn_outcome> activation_manager::run_interleaved(const turn& request, bool
                           (actor->end_reason() ? *actor->end_reason() : expired_lease_reason)};
   } catch (const restart_service& restart) {
     actor->end("the activation failed");
-    throw framework_error(code::internal, actor->name() + " is being restarted: " + restart.what());
+    throw private_error(code::internal, actor->name() + " is being restarted: " + restart.what());
   } catch (...) {
     thrown = std::current_exception();
   }

@@ -1,6 +1,7 @@
 #include "virtual_actors/activation/host.hpp"
 
 #include <algorithm>
+#include <array>
 #include <exception>
 #include <optional>
 #include <utility>
@@ -8,6 +9,7 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/ids.hpp>
 
+#include "base/ip_range.hpp"
 #include "server/incoming_request.hpp"
 #include "server/result_stream.hpp"
 #include "wire/kj_errors.hpp"
@@ -39,6 +41,30 @@ std::string original_principal(const context& ctx) {
   return user != nullptr ? join_unambiguously({origin, user->issuer(), user->subject()}) : origin;
 }
 
+/// Returns true if a metadata entry differs between the repetitions of a request, and is no credential.
+bool varies_between_repetitions(std::string_view key, std::string_view value) {
+  constexpr std::array<std::string_view, 8> keys = {rpc::idempotency_key_metadata,
+                                                    "baggage",
+                                                    "tracestate",
+                                                    "traceparent",
+                                                    "request-id",
+                                                    "x-request-id",
+                                                    "x-correlation-id",
+                                                    "user-agent"};
+  // The key of the client's address is an option of the gateway.
+  return std::ranges::find(keys, key) != keys.end() || parse_ip_address(value);
+}
+
+/// Many people can share a principal, as all anonymous clients do. A handler may then distinguish them by any
+/// metadata, such as a token, and a stored result skips that check. Returns 0 if there is no such metadata.
+std::uint64_t hash_credentials(const context& ctx) {
+  std::uint64_t hash = 0;
+  if (ctx.user() != nullptr) return hash;
+  for (const auto& [key, value] : ctx.all_metadata())
+    if (!varies_between_repetitions(key, value)) hash += hash_of(value, hash_of(key));
+  return hash;
+}
+
 /// Adds the request's idempotency key, if it has one, to `identity`. The key is scoped to the original
 /// principal, so that no principal can get the results of another.
 void add_idempotency_key(call_identity& identity, const context& ctx, std::uint64_t keep_until) {
@@ -50,7 +76,7 @@ void add_idempotency_key(call_identity& identity, const context& ctx, std::uint6
                                                         std::to_string(max_idempotency_key_bytes));
   const auto principal = original_principal(ctx);
   identity.idempotency_key = join_unambiguously({principal, key});
-  identity.fingerprint = fingerprint_of(ctx);
+  identity.fingerprint = fingerprint_of(ctx) ^ hash_credentials(ctx);
   identity.keep_until = std::max(identity.keep_until, keep_until);
   if (!principal.empty()) identity.account = hash_of(principal) | 1;
 }
@@ -199,7 +225,9 @@ task<> run_handler_once(activation& actor, context& ctx, const method_descriptor
       fatal = error{code::internal, "the actor " + describe_current_exception()};
   }
   if (fatal && attempt.delivery != 0) co_await actor.fail_delivery(*fatal);
-  co_await actor.fail_call();
+  const auto refusal = co_await actor.fail_call();
+  if (refusal && !fatal)
+    thrown = refusal;  // The handler's own error could suggest that nothing has happened.
   if (thrown) std::rethrow_exception(thrown);
 }
 

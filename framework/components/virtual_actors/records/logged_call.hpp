@@ -24,7 +24,7 @@ struct call_identity {
   std::uint32_t lost_attempts = 0;  // earlier attempts that may still take effect
   std::uint64_t keep_until = 0;     // no retry is accepted after this time
   std::string idempotency_key;      // prefixed with the original principal; empty without a key
-  std::uint64_t fingerprint = 0;    // a hash of the method and the parameters, if there is a key
+  std::uint64_t fingerprint = 0;    // a hash of the method, parameters and credentials, if there is a key
   std::uint64_t account = 0;        // a hash of the principal to which stored results are charged, or 0
   bool follows_loss = false;        // if true, the call is kept even when it is settled
 

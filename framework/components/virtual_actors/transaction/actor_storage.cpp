@@ -259,6 +259,13 @@ void actor_storage::seal() {
   start_commits();
 }
 
+void actor_storage::seal_apart(const std::function<void()>& stage_entries) {
+  auto of_turn = std::move(staged_);
+  KJ_DEFER(staged_ = std::move(of_turn));
+  stage_entries();
+  seal();
+}
+
 void actor_storage::start_commits() {
   is_fence_waiting_ = false;
   if (!committing_) (commits_ = commit_batches()).start();

@@ -137,6 +137,8 @@ class actor_storage {
   /// Seals the staged changes, if there are any, and starts a commit unless one is in progress. Throws
   /// `application_error` if the storage has failed, or if the changes are too large.
   void seal();
+  /// Seals only the entries that `stage_entries` stages. The turn's other changes stay staged.
+  void seal_apart(const std::function<void()>& stage_entries);
 
   /// Returns the gate that opens when all sealed changes are durable, or null if they are.
   gate_ptr gate();

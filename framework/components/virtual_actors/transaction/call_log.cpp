@@ -170,7 +170,8 @@ task<> record_keyed_call(actor_storage& stored, const logged_call& call) {
   auto name = key_name(call.identity);
   const auto replaced = co_await get_call(stored, name);
   put_call(stored, std::move(name), removal_due(call.identity.keep_until), call);
-  co_await charge(stored, call.identity.account, call.bytes(), replaced ? replaced->bytes() : 0);
+  co_await charge(stored, call.identity.account, call.bytes(),
+                  replaced && replaced->identity.account != 0 ? replaced->bytes() : 0);
 }
 
 /// Drops the caller's entries that `call` acknowledges, and adds one for `call` unless it `is_in_head`.
@@ -213,17 +214,18 @@ task<result<std::optional<logged_call>>> check_call(actor_storage& stored, const
       if (keyed->identity.fingerprint != attempt.fingerprint ||
           keyed->identity.idempotency_key != attempt.idempotency_key)
         co_return error{code::failed_precondition,
-                        "the idempotency key was already used for a different request; use a new key"};
+                        "the idempotency key was already used for a different request, or with other "
+                        "metadata or credentials; use a new key"};
       history.earlier = std::move(keyed);
     }
   }
   const auto outcome = history.earlier ? history.earlier->outcome : call_outcome::NO_EFFECT;
   if (outcome == call_outcome::COMPLETED) co_return std::move(history.earlier);
   if (outcome != call_outcome::NO_EFFECT)
-    co_return error{
-        code::aborted,
-        "an earlier attempt of this call committed changes but did not succeed, so the call is not "
-        "executed again; check the actor's state before you repeat it"};
+    co_return error{code::aborted,
+                    "an earlier attempt of this call committed changes or made other calls, but did not "
+                    "succeed, so the call "
+                    "is not executed again; check its effects before you repeat it"};
   if (attempt.account != 0 && (has_key || has_entries)) {
     const auto used = co_await usage_of(stored, attempt.account);
     if (used - std::min(used, history.released_bytes) >= stored.runtime().max_result_bytes)
@@ -256,6 +258,12 @@ task<> record_call(actor_storage& stored, logged_call call) {
   const bool fits = bytes <= max_head_bytes;
   if (!fits || now <= head.call_entries_until) co_await update_caller(stored, call, fits);
   if (fits) stored.stage().head.calls.push_back(std::make_shared<const logged_call>(std::move(call)));
+}
+
+void record_interrupted_call(actor_storage& stored, const call_identity& call) {
+  logged_call interrupted{call, call_outcome::PARTIAL};
+  interrupted.identity.account = 0;  // it has no results to charge
+  put_call(stored, key_name(call), removal_due(call.keep_until), interrupted);
 }
 
 task<> forget_calls(actor_storage& stored, const storage::entry& expired) {

@@ -28,7 +28,8 @@ class actor_storage;
 
 /// Decides what to do with an attempt. Returns nothing if it may run, or else the earlier one.
 /// Fails with:
-/// - `aborted` if an earlier attempt stopped after a commit, or if the caller no longer waits for this one;
+/// - `aborted` if an earlier attempt stopped after a commit or a nested call, or if the caller no longer
+/// waits for this one;
 /// - `failed_precondition` if its idempotency key was used for another request;
 /// - `resource_exhausted` if its principal has reached `runtime_context::max_result_bytes`.
 task<result<std::optional<logged_call>>> check_call(actor_storage& stored, const call_identity& attempt);
@@ -36,6 +37,9 @@ task<result<std::optional<logged_call>>> check_call(actor_storage& stored, const
 task<> record_call(actor_storage& stored, logged_call call);
 /// Stages the removal of `expired`, a due entry of the kind `call` or `keyed_call`.
 task<> forget_calls(actor_storage& stored, const storage::entry& expired);
+
+/// Stages the outcome `PARTIAL` for `call`, which has an idempotency key, without reading the store.
+void record_interrupted_call(actor_storage& stored, const call_identity& call);
 
 /// The results of the calls that have changed nothing that is stored. They are only kept in memory, where
 /// they keep a retry from changing the actor's C++ members twice.

@@ -19,7 +19,7 @@ enum class load_flag : std::uint8_t {
   draining = 2,    // the replica is shutting down; callers should use other replicas
   overloaded_and_draining = 3,
   /// This request was shed because the replica's queue cannot meet its deadlines, and not at a configured
-  /// limit.
+  /// limit. Without `overloaded`, that holds only for the requests that need one contended lock.
   shed = 8,
 };
 

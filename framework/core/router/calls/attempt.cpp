@@ -126,9 +126,11 @@ void end_stream(const call_state& call, std::size_t attempt, const attempt_respo
 
 void record_overload(const call_state& call, std::size_t attempt, const attempt_response& response,
                      service_state& service, time_point now) {
-  // A request that is shed inside its handler does not count. It may have waited for one contended lock,
-  // which the other calls to the method do not need.
-  const bool overloaded = response.outcome == rpc::attempt_outcome::rejected &&
+  // A request that is shed for one contended lock, in its handler or before it, does not count. The other
+  // calls to the method may not need that lock.
+  const bool is_for_one_lock = response.load != nullptr && response.load->has(rpc::load_flag::shed) &&
+                               !response.load->has(rpc::load_flag::overloaded);
+  const bool overloaded = response.outcome == rpc::attempt_outcome::rejected && !is_for_one_lock &&
                           response.code == code::resource_exhausted && !response.is_final &&
                           response.retry_after == duration::zero();
   if (overloaded && !call.is_pinned() && service.retry_options.throttle)

@@ -263,7 +263,7 @@ void world::reject(std::uint32_t slot, admission::reject_reason reason) {
   attempt& entry = requests_.attempt(slot);
   entry.has_report = true;
   entry.report = report(entry);
-  entry.report.flags = entry.report.flags | admission::load_flag_for(reason);
+  entry.report.flags = entry.report.flags | admission::load_flag_for({reason});
   entry.advice = admission::retry_advice_for(entry.kind);
   if (entry.sent_at >= start_ + scenario_.warm_up) ++counters_.rejected;
   ++series_.rejected[series_index(entry)];

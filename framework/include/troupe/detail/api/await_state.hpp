@@ -9,6 +9,8 @@
 // All awaiters can be moved until they are awaited, so that they can be passed to `with_timeout`.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <stdexcept>
@@ -123,6 +125,8 @@ class lazy_resumable {
   /// Returns a callback that resumes `waiter`. The callback must run on the waiter's actor. If the waiter's
   /// context is cancelled first, the waiter resumes early and `throw_if_interrupted` throws.
   std::function<void()> suspend(awaiting_coroutine waiter);
+  /// REQUIRES: `suspend` has been called.
+  void interrupt() const;
   void throw_if_interrupted() const {
     if (await_state_) await_state_->throw_if_interrupted();
   }
@@ -151,6 +155,60 @@ class abandonment {
  private:
   abandonment* const outer_;
   std::shared_ptr<std::vector<std::shared_ptr<const void>>> permits_;  // null until a job is abandoned
+};
+
+/// Tracks the `uninterruptible` sections in a task that may be abandoned, so that it is destroyed only
+/// outside of them. Scopes nest like their tasks, and each must outlive its task.
+class abandon_scope {
+ public:
+  /// Returns `environment` with this scope as its innermost one.
+  task_environment nest_in(task_environment environment) {
+    outer_ = std::exchange(environment.scope, this);
+    return environment;
+  }
+  /// Returns true while the task must not be destroyed.
+  bool has_open_section() const { return open_sections_ > 0; }
+  /// Keeps the task from entering another section, and calls `on_closed` once the open ones have ended. The
+  /// task is still running at that time.
+  void close(std::function<void()> on_closed) { on_closed_ = std::move(on_closed); }
+
+ private:
+  friend class uninterruptible_section;
+
+  abandon_scope* outer_ = nullptr;
+  std::uint32_t open_sections_ = 0;
+  bool is_section_ = false;
+  std::function<void()> on_closed_;
+};
+
+/// Waits until no scope of `scopes` has an open section. Calls `on_closed` with the index of each scope as
+/// soon as its task may be destroyed. A cancellation does not end the wait.
+task<> close_scopes(std::vector<abandon_scope*> scopes, std::function<void(std::size_t)> on_closed = {});
+
+/// Awaiting this makes the rest of the current task an `uninterruptible` section, which lasts until this
+/// object is destroyed. If the task is only waiting to be abandoned, it stays suspended instead.
+class uninterruptible_section {
+ public:
+  uninterruptible_section() = default;
+  uninterruptible_section(const uninterruptible_section&) = delete;
+  ~uninterruptible_section();
+
+  struct awaiter {
+    bool await_ready() const noexcept { return false; }
+    template <class Promise>
+    bool await_suspend(std::coroutine_handle<Promise> frame) const noexcept {
+      return !section->try_enter(frame.promise().environment());
+    }
+    void await_resume() const noexcept {}
+
+    uninterruptible_section* section;
+  };
+  awaiter enter() { return {this}; }
+
+ private:
+  bool try_enter(task_environment& environment);
+
+  abandon_scope own_;
 };
 
 /// Throws std::logic_error because two coroutines use one end of a stream at the same time.

@@ -8,6 +8,13 @@
 
 namespace troupe {
 
+/// A `framework_error` whose message quotes another exception. If it ends a handler, the message is logged,
+/// and reaches only the callers that may read exceptions.
+class private_error : public framework_error {
+ public:
+  using framework_error::framework_error;
+};
+
 /// Returns a phrase such as "threw an exception: out of range", to be appended to the name of the code that
 /// threw. Must be called inside a `catch` block.
 inline std::string describe_current_exception() {
