@@ -16,7 +16,11 @@ class order_actor final : public OrderService {
  public:
   task<std::uint64_t> place(context& ctx, std::string event, std::vector<std::string> seats) override {
     if (state_.exists()) throw application_error(code::already_exists, "the order exists");
-    const auto cents = co_await ctx.actor<Event>(event).hold(key(), seats).forward_errors();
+    // With this key, the turn can run again after a crash, and gets the result of its first hold.
+    const auto cents = co_await ctx.actor<Event>(event)
+                           .hold(key(), seats)
+                           .metadata("idempotency-key", ctx.call_id())
+                           .forward_errors();
     state_.edit() = {.status = Status::held,
                      .user = ctx.user()->subject(),
                      .event = event,

@@ -1,11 +1,14 @@
 // Chaos test for virtual actors. Eight nodes with skewed clocks are killed, frozen, drained and partitioned
-// at random, up to three at a time. A PostgreSQL store also crashes and drops its connections. No call may
-// fail in either of two workloads:
+// at random, up to three at a time. A PostgreSQL store also crashes and drops its connections. There are
+// three workloads, and no call may fail in the first two:
 //
 // - Clients read and write registers (actors that hold one integer). The history of operations on each
 //   register must be linearizable.
 // - Customers transfer money between the accounts of examples/bank. The final balances must match the
 //   transfers that were confirmed to the customers.
+// - Wallets pay by calling each other. No payment may arrive twice. One without an idempotency key may fail
+// with
+//   ABORTED.
 #include <array>
 #include <atomic>
 #include <cstdio>
@@ -18,6 +21,7 @@
 #include <signal.h>
 
 #include "../chaos/network_namespace.hpp"
+#include "actors.troupe.hpp"
 #include "bank.troupe.hpp"
 #include "cell.troupe.hpp"
 #include "components/virtual_actors/history.hpp"
@@ -135,6 +139,54 @@ class bank_workload {
   std::vector<std::jthread> threads_;
 };
 
+/// Makes wallets call each other. Each payment has a payee of its own, which counts how often it arrives.
+class nested_workload {
+ public:
+  explicit nested_workload(const node& caller) : wallets_(caller.client<bench::Wallet>()) {
+    for (unsigned payer = 0; payer < outcomes_.size(); ++payer)
+      threads_.emplace_back([this, payer](const std::stop_token& stop) { run_payer(payer, stop); });
+  }
+
+  // Stops the threads and prints the result. Returns true if each payment has had an allowed outcome.
+  bool verify() {
+    threads_.clear();
+    unsigned payments = 0, aborted = 0, failed = 0, repeated = 0, missing = 0;
+    for (unsigned payer = 0; payer < outcomes_.size(); ++payer)
+      for (std::size_t number = 0; number < outcomes_[payer].size(); ++number, ++payments) {
+        const auto status = outcomes_[payer][number];
+        const auto receipts = wallets_.receipts(payee_of(payer, number)).wait();
+        const bool is_aborted = status == code::aborted && !has_key(payer);
+        aborted += is_aborted;
+        failed += status != code::ok && !is_aborted;
+        repeated += receipts > 1;
+        missing += status == code::ok && receipts == 0;
+      }
+    std::printf("wallets: %u nested calls, %u aborted, %u failed otherwise; %u ran twice, %u are missing\n",
+                payments, aborted, failed, repeated, missing);
+    return failed + repeated + missing == 0;
+  }
+
+ private:
+  static bool has_key(unsigned payer) { return payer % 2 == 0; }
+  static std::string payee_of(unsigned payer, std::size_t number) {
+    return "payee " + std::to_string(payer) + "-" + std::to_string(number);
+  }
+
+  void run_payer(unsigned payer, const std::stop_token& stop) {
+    for (auto& outcomes = outcomes_[payer]; !stop.stop_requested();) {
+      const auto name = "payer " + std::to_string(payer) + "-" + std::to_string(outcomes.size() % 16);
+      const auto reply = wallets_.pay(name, payee_of(payer, outcomes.size()), has_key(payer)).result().wait();
+      outcomes.push_back(reply ? code::ok : reply.error().code);
+      if (!reply && (outcomes.back() != code::aborted || has_key(payer)))
+        std::printf("failure:\n%s\n", reply.error().explain().c_str());
+    }
+  }
+
+  client<bench::Wallet> wallets_;
+  std::array<std::vector<code>, 8> outcomes_;  // by payer
+  std::vector<std::jthread> threads_;
+};
+
 enum class fault : std::uint8_t { killed, frozen, drained, partitioned };
 
 /// Injects a fault into `victim` and returns a function that clears the fault.
@@ -238,13 +290,14 @@ int main(int argc, char** argv) {
     fixture testbed(skewed_nodes(instances), on_postgres ? store_kind::postgres : store_kind::sqlite);
     register_workload registers(*testbed.caller);
     bank_workload bank(*testbed.caller);
+    nested_workload wallets(*testbed.caller);
     {
       const std::jthread store_faults([&](const std::stop_token& stop) {
         if (testbed.postgres) inject_store_faults(*testbed.postgres, seed, stop);
       });
       inject_faults(*testbed.cluster, network, from_seconds(60 * minutes), seed);
     }
-    const bool passed = std::min({registers.verify(), bank.verify()});
+    const bool passed = std::min({registers.verify(), bank.verify(), wallets.verify()});
     std::puts(passed ? "PASSED" : "FAILED");
     return passed ? 0 : 1;
   } catch (const std::exception& exception) {
