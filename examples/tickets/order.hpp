@@ -19,7 +19,7 @@ class order_actor final : public OrderService {
     // With this key, the turn can run again after a crash, and gets the result of its first hold.
     const auto cents = co_await ctx.actor<Event>(event)
                            .hold(key(), seats)
-                           .metadata("idempotency-key", ctx.call_id())
+                           .metadata("idempotency-key", ctx.idempotency_key("hold"))
                            .forward_errors();
     state_.edit() = {.status = Status::held,
                      .user = ctx.user()->subject(),

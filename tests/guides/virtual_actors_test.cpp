@@ -42,7 +42,7 @@ class counter final : public CounterService {
 class website final : public WebsiteService {
  public:
   troupe::task<std::int64_t> visit(troupe::context& ctx) override {
-    const std::string key(ctx.metadata("idempotency-key"));
+    const auto key = ctx.idempotency_key("count");
     co_return co_await ctx.actor<Counter>("visits").add(1).metadata("idempotency-key", key);
   }
 };

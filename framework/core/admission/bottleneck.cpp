@@ -27,7 +27,7 @@ void bottleneck::begin_wait(visit& visitor, request_features features, std::uint
   ++visitor.open_waits;
   if (waiting_++ == 0) last_progress_ = now;
   if (now - last_progress_ > target()) on_long_wait(running, now);
-  if (waiting_ >= max_burst) is_on_ = true, last_needed_ = now;
+  if (waiting_ >= max_waiting_) is_on_ = true, last_needed_ = now;
   // Until there is a limit, `in_flight_` lacks the handlers that have not had to wait.
   visitor.rank = has_limit() ? in_flight_ : std::max(in_flight_, running);
   learn(features);
@@ -38,15 +38,21 @@ void bottleneck::end_wait(visit& visitor, duration waited, std::uint32_t running
   --waiting_;
   last_progress_ = now;
   visitor.waited += waited;
-  if (waited > target()) on_long_wait(running, now);
+  if (waited > target())
+    on_long_wait(running, now);
+  else
+    max_waiting_ = std::min(max_waiting_ + 1, max_burst);
 }
 
 void bottleneck::leave(const visit& visitor, duration latency) {
   const bool was_full = !may_start();
   --in_flight_;
   waiting_ -= visitor.open_waits;
-  if (!has_limit() || latency <= 0s) return;
-  const double work = to_seconds(std::max<duration>(latency - visitor.waited, 1us));
+  if (latency <= 0s) return;
+  const auto own_time = std::max<duration>(latency - visitor.waited, 1us);
+  mean_work_ += (own_time - mean_work_) / (mean_work_ == 0s ? 1 : 10);
+  if (!has_limit()) return;
+  const double work = to_seconds(own_time);
   const double growth = std::min(2., (work + to_seconds(target())) / (work + to_seconds(visitor.waited)));
   if (visitor.rank == 0) {  // The handler has not waited, so there may be room for more.
     if (was_full && waiting_ == 0) limit_ += growth - 1;

@@ -8,8 +8,8 @@
 // to the requests that have all features that most recent waiters had, such as that key. If the waiters have
 // nothing in common, it applies to the whole method.
 //
-// *How many?* If n handlers were in flight, and one of them waited for w and worked for a, then by Little's
-// law
+// *How many?* If n handlers were in flight, and one of them waited for w and worked for a, Little's law
+// says that
 //
 //   limit = n * (a + target) / (a + w)
 //
@@ -44,7 +44,9 @@ class bottleneck {
   bool is_on() const { return is_on_; }
   bool is_idle() const { return in_flight_ == 0; }
   bool applies_to(request_features features) const;
-  bool may_start() const { return has_limit() ? in_flight_ + 1 <= limit_ : waiting_ < max_burst; }
+  bool may_start() const { return has_limit() ? in_flight_ + 1 <= limit_ : waiting_ < max_waiting_; }
+  /// Returns how long a handler takes without its wait, or 0 if none has finished.
+  duration mean_work() const { return mean_work_; }
   /// Turns the limit off if it has not been needed for a while. It `is_holding_back` requests now.
   void review(bool is_holding_back, time_point now);
 
@@ -62,7 +64,8 @@ class bottleneck {
     float share;  // among the recent waiters
   };
 
-  static constexpr std::uint32_t max_burst = 32;
+  /// The bounds of `max_waiting_`.
+  static constexpr std::uint32_t min_burst = 4, max_burst = 32;
 
   bool has_limit() const { return limit_ > 0; }
   duration target() const;
@@ -73,6 +76,8 @@ class bottleneck {
   bool is_on_ = false;
   double limit_ = 0;  // 0 until a wait is too long, and then at least 1
   std::uint32_t in_flight_ = 0, waiting_ = 0;
+  std::uint32_t max_waiting_ = min_burst;  // grows with each short wait
+  duration mean_work_{0};
   time_point last_progress_{}, last_needed_{};
   std::vector<feature_share> shares_;
   std::vector<std::uint64_t> common_features_;  // sorted

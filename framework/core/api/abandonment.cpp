@@ -4,6 +4,7 @@
 
 #include <troupe/combinators.hpp>
 #include <troupe/context.hpp>
+#include <troupe/detail/api/exception_message.hpp>
 #include <troupe/synchronization.hpp>
 
 namespace troupe::detail {
@@ -17,10 +18,18 @@ task<> warn_about_long_section(const context* owner) {
   co_await sleep(patience);
   if (owner != nullptr)
     context_access::log(*owner).error(
-        "a timeout or when_any() has waited for an uninterruptible section for {}; limit the waits inside "
-        "that "
+        "a timeout or when_any() has waited for an uninterruptible section for {}; limit the waits in that "
         "section with with_timeout()",
         format_duration(patience));
+}
+
+void log_discarded(const context& owner, const std::exception_ptr& failure) {
+  try {
+    std::rethrow_exception(failure);
+  } catch (...) {
+    context_access::log(owner).error("an uninterruptible section that lost in when_any() {}",
+                                     describe_current_exception());
+  }
 }
 
 }  // namespace
@@ -44,20 +53,26 @@ void abandonment::release(std::shared_ptr<const void> permit) {
 
 // --- Uninterruptible sections --------------------------------------------------------------------------
 
-bool uninterruptible_section::try_enter(task_environment& environment) {
-  // A loop of sections could otherwise never be abandoned. A section inside an open one must still run.
-  for (const auto* scope = environment.scope; scope != nullptr && !scope->is_section_; scope = scope->outer_)
-    if (scope->on_closed_) return false;
-  own_.is_section_ = true;
+// A task that stayed suspended beside an open section could hold a lock that this section needs.
+uninterruptible_section::awaiter uninterruptible_section::enter(task_environment& environment) {
+  for (const auto* scope = environment.scope; scope != nullptr; scope = scope->outer_)
+    if (scope->on_closed_ && !scope->has_open_section()) return {{}, false};
   environment = own_.nest_in({environment.owner, nullptr, environment.scope});
   for (auto* scope = own_.outer_; scope != nullptr; scope = scope->outer_) ++scope->open_sections_;
-  return true;
+  return {{}, true};
 }
 
-uninterruptible_section::~uninterruptible_section() {
-  for (auto* scope = own_.outer_; scope != nullptr; scope = scope->outer_)
-    if (--scope->open_sections_ == 0 && scope->on_closed_) scope->on_closed_();
+uninterruptible_section::awaiter uninterruptible_section::leave() {
+  bool may_continue = true;
+  for (auto* scope = std::exchange(own_.outer_, nullptr); scope != nullptr; scope = scope->outer_) {
+    if (--scope->open_sections_ > 0 || !scope->on_closed_) continue;
+    scope->on_closed_();
+    may_continue &= !scope->stops_after_sections;
+  }
+  return {{}, may_continue};
 }
+
+uninterruptible_section::~uninterruptible_section() { (void)leave(); }
 
 task<> close_scopes(std::vector<abandon_scope*> scopes, std::function<void(std::size_t)> on_closed) {
   co_await detach_from_cancellation();
@@ -118,10 +133,22 @@ bool task_group::abandon_rest() {
   return std::ranges::none_of(members_, [](const auto& member) { return member.scope.has_open_section(); });
 }
 
-task<> task_group::finish_sections() {
+task<> task_group::finish_sections(bool discards_results) {
+  const auto* const owner = (co_await this_task()).owner;
+  std::vector<member_task*> losers;
   std::vector<abandon_scope*> scopes;
-  for (auto& member : members_) scopes.push_back(&member.scope);
-  return close_scopes(std::move(scopes), [this](std::size_t i) { members_[i].abandon_if_unfinished(); });
+  for (auto& member : members_) {
+    if (!member.scope.has_open_section()) continue;
+    member.scope.stops_after_sections = discards_results;
+    losers.push_back(&member);
+    scopes.push_back(&member.scope);
+  }
+  const std::function<void(std::size_t)> abandon = [&](std::size_t i) {
+    if (const auto failure = losers[i]->promise->failure(); failure && discards_results && owner != nullptr)
+      log_discarded(*owner, failure);
+    losers[i]->abandon_if_unfinished();
+  };
+  co_await close_scopes(std::move(scopes), abandon);
 }
 
 }  // namespace troupe::detail

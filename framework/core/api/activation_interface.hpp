@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include <troupe/context.hpp>
@@ -21,6 +22,8 @@ class activation_interface : public activation_context {
   virtual std::shared_ptr<runtime::gate_source> gates() = 0;
   /// Returns null unless the running turn may be run again, or is being run again.
   virtual std::shared_ptr<runtime::repeat_guard> repeat_guard() = 0;
+  /// Identifies the durable message or the firing of a reminder that is running, if any, across its attempts.
+  virtual std::string name_stored_work() = 0;
   /// Returns the recorder for the handler or hook that runs with `ctx`.
   virtual crash_recorder make_crash_recorder(const context& ctx, bool is_for_callback) = 0;
   virtual void spawn(task_function background_task) = 0;

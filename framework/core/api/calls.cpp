@@ -94,7 +94,9 @@ void cancel(call_ptr call, const channel_ptr& channel) { channel->cancel(std::mo
 void call_awaiter::await_suspend(awaiting_coroutine handler) {
   auto& outgoing = unsent_.get();
   if (handler.owner != nullptr) context_access::throw_if_work_was_dropped(*handler.owner);
-  if (const auto* const ctx = handler.cancellation; ctx != nullptr && ctx->cancelled())
+  if (const auto* const ctx = handler.cancellation; ctx == nullptr && handler.owner != nullptr)
+    outgoing.spec.deadline = never;  // An uninterruptible step has only its own timeout.
+  else if (ctx != nullptr && ctx->cancelled())
     is_too_late_ = ctx->deadline() == never || ctx->deadline() <= runtime::now();
   outgoing.completion_queue = runtime::run_queue::current();
   // Two pointers fit into a `std::function` without an allocation.

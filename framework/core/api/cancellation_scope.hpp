@@ -60,6 +60,7 @@ class cancellation_scope final : public server::cancellation_listener, public de
     time_point since = never;  // both the cancellation and the deadline have passed
     duration slept{0};         // from then until `counted_until`
     time_point counted_until{};
+    std::weak_ptr<const void> permits;  // each permit that the request holds shares it
   } overdue;
 
   /// Interrupts the registered waits and notifies the observers, each as a later item of the actor's run

@@ -1,5 +1,6 @@
 #include "api/coroutine_host.hpp"
 
+#include <algorithm>
 #include <exception>
 #include <string>
 #include <utility>
@@ -53,6 +54,12 @@ void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr&
   }
   report_private_failure(ctx, message);
   ctx.fail(error{code::internal, message});
+}
+
+bool coroutine_host::has_running_handler() const {
+  return std::ranges::any_of(in_flight_, [](const request_record& record) {
+    return !detail::context_access::request(record.ctx).execution.is_complete();
+  });
 }
 
 const method_descriptor* coroutine_host::find_method(const server::incoming_request& request) const {

@@ -58,6 +58,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
 
   background_tasks& background() override { return background_; }
   service_hooks* hooks() override { return &hooks_; }
+  bool has_running_handler() const override;
   spdlog::logger& log() override { return *log_; }
   const node_telemetry& telemetry() const override { return telemetry_; }
   const method_descriptor* find_method(const server::incoming_request& request) const override;

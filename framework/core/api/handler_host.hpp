@@ -22,6 +22,8 @@ class handler_host {
   virtual background_tasks& background() = 0;
   /// Returns the lifecycle of the actor's service, or null if the actor runs no service.
   virtual service_hooks* hooks() { return nullptr; }
+  /// Returns true if a request is running, other than an open stream.
+  virtual bool has_running_handler() const { return false; }
   /// Returns the logger that handlers write to.
   virtual spdlog::logger& log() = 0;
   /// Returns the destinations of the node's custom metrics and spans.

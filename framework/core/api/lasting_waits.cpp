@@ -45,6 +45,8 @@ class last_resort final : public cancellation_observer {
     const auto due = last_progress_ ? std::max(overdue_.since, last_progress_()) + overdue_grace
                                     : uncounted_since() + overdue_grace - overdue_.slept;
     if (runtime::now() < due) return set_alarm(due);
+    // Only a holder can be part of a cycle. The others get their turn, however slow the holder is.
+    if (last_progress_ && overdue_.permits.expired()) return set_alarm(runtime::now() + overdue_grace);
     const auto label = access::host(ctx_).label_of(access::request(ctx_));
     access::log(ctx_).error(
         "{}.{} is stopped halfway, because it still waits for {}, {} after its caller has left; look for a "
@@ -68,6 +70,14 @@ bool may_write(const context* ctx) {
   if (ctx == nullptr || !access::has_request(*ctx)) return false;
   const auto* const method = access::host(*ctx).find_method(access::request(*ctx));
   return method != nullptr && method->traits.idempotency != rpc::idempotency::read_only;
+}
+
+std::shared_ptr<const void> mark_as_holder(const context* ctx) {
+  if (!may_write(ctx)) return nullptr;
+  auto& permits = detail::context_access::cancellation(*ctx).overdue.permits;
+  auto mark = permits.lock();
+  if (!mark) permits = mark = std::make_shared<bool>();
+  return mark;
 }
 
 std::shared_ptr<void> give_up_if_overdue(const context& ctx, const char* awaited,

@@ -119,13 +119,15 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
   auto& environment = co_await detail::this_task();
   const auto wait = std::make_shared<queued_wait>(std::move(consume));
   std::shared_ptr<void> last_resort;
-  if (kind == detail::wait_kind::local && may_write(environment.cancellation))
-    last_resort = give_up_if_overdue(
-        *std::exchange(environment.cancellation, nullptr), resource,
-        [&source] { return source.last_progress(); },
-        [&wait] {
-          if (wait->try_cancel()) wait->ended.set({.ended_at = runtime::now(), .is_given_up = true});
-        });
+  if (kind != detail::wait_kind::io && may_write(environment.cancellation)) {
+    const auto& ctx = *std::exchange(environment.cancellation, nullptr);
+    const auto give_up = [&wait] {
+      if (wait->try_cancel()) wait->ended.set({.ended_at = runtime::now(), .is_given_up = true});
+    };
+    if (kind == detail::wait_kind::lock)
+      last_resort = give_up_if_overdue(
+          ctx, resource, [&source] { return source.last_progress(); }, give_up);
+  }
   const bool may_fail = environment.cancellation != nullptr;
   if (may_fail)
     max_waiters = queue_limit_for(*environment.cancellation, max_waiters);
@@ -164,12 +166,16 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
 
 task<async_semaphore::permit> acquire_permit(std::shared_ptr<runtime::semaphore> source, const char* resource,
                                              detail::wait_kind kind) {
-  if (auto free_permit = source->try_acquire()) co_return async_semaphore::permit(std::move(free_permit));
+  const auto* const owner = (co_await detail::this_task()).owner;
+  const auto* const holder = kind == detail::wait_kind::lock ? owner : nullptr;
+  if (auto free_permit = source->try_acquire())
+    co_return async_semaphore::permit(std::move(free_permit), mark_as_holder(holder));
   const oneshot<runtime::semaphore::permit> granted;
   permit_consumer deliver = [granted](auto permit) { granted.set(std::move(permit)); };
   co_await wait_for_permit(*source, std::move(deliver), resource, kind);
   co_await detail::detach_from_cancellation();  // the permit is on its way
-  co_return async_semaphore::permit(co_await granted);
+  auto held = co_await granted;
+  co_return async_semaphore::permit(std::move(held), mark_as_holder(holder));
 }
 
 async_semaphore::async_semaphore(std::size_t permits)
@@ -178,7 +184,7 @@ async_semaphore::async_semaphore(std::size_t permits)
 task<async_semaphore::permit> async_semaphore::acquire() {
   constexpr const char* resource = "an async_mutex or async_semaphore";
   (void)runtime::run_queue::require_current(resource);
-  return acquire_permit(permits_, resource, detail::wait_kind::local);
+  return acquire_permit(permits_, resource, detail::wait_kind::lock);
 }
 
 task<> detail::start_job(pool_kind pool, offloaded_job job, wait_kind kind) {

@@ -42,19 +42,35 @@ task<> service_hooks::run_start_hook(context& ctx) {
 }
 
 void service_hooks::start_essential_task(task_function work) {
-  host_.background().start("a task of on_start()", [this, work = std::move(work)](context& ctx) -> task<> {
-    try {
-      co_await work(ctx);
-    } catch (const restart_service&) {
-      throw;
-    } catch (...) {
-      if (is_stopping_) throw;  // There is nothing to restart, so it is only logged.
-      throw restart_service("a task of on_start() " + describe_current_exception());
-    }
+  host_.background().start("a task of on_start()", [this, work = std::move(work)](context& ctx) {
+    return run_essential_task(work, ctx);
   });
 }
 
+task<> service_hooks::run_essential_task(const task_function& work, context& ctx) {
+  std::string failure;
+  try {
+    co_return co_await work(ctx);
+  } catch (const restart_service&) {
+    throw;
+  } catch (...) {
+    if (is_stopping_) throw;  // There is nothing to restart, so it is only logged.
+    failure = "a task of on_start() " + describe_current_exception();
+  }
+  // Unlike with `restart_service`, the author has not given up the state, so let the running work finish.
+  constexpr duration drain_limit = 10s;
+  set_ready(false, "a task of on_start() has failed, so the service is about to restart");
+  is_restarting_ = true;
+  co_await detail::detach_from_cancellation();
+  const auto deadline = time_after(drain_limit);
+  while (!is_stopping_ && runtime::now() < deadline &&
+         (host_.has_running_handler() || host_.background().has_open_section()))
+    co_await sleep(1ms);
+  throw restart_service(failure);
+}
+
 void service_hooks::set_ready(bool is_ready, std::string_view reason) {
+  if (is_restarting_) return;
   server::readiness_status status;
   if (!is_ready) status = {ready_state::not_ready, escape_control_characters(reason)};
   if (std::exchange(status_, status) != status && has_started_) options_.on_readiness(std::move(status));

@@ -42,6 +42,7 @@ class service_hooks {
 
  private:
   task<> run_start_hook(context& ctx);
+  task<> run_essential_task(const task_function& work, context& ctx);
   task<> run_stop_sequence(time_point deadline);
   task<> end_background_tasks(time_point deadline);
 
@@ -53,6 +54,7 @@ class service_hooks {
   const context* start_hook_ = nullptr;  // while `on_start` runs
   bool has_started_ = false;
   bool is_stopping_ = false;
+  bool is_restarting_ = false;
   server::readiness_status status_;  // as set by the service
   std::shared_ptr<void> pending_stop_;
   task<> stopping_;

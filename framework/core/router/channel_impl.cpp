@@ -41,7 +41,9 @@ void apply_guard(outgoing_call& call) {
   const auto is_key = [](const auto& entry) {
     return entry.first == rpc::idempotency_key_metadata && !entry.second.empty();
   };
-  if (call.failure() || std::ranges::any_of(call.metadata, is_key)) return;
+  if (call.failure() || call.spec.deadline <= call.started) return;  // it will not be sent
+  // Only a virtual actor is known to honor the key.
+  if (call.spec.policy == rpc::owner_policy && std::ranges::any_of(call.metadata, is_key)) return;
   auto gate = guard->admit(std::string(call.spec.service_name) + "." + std::string(call.spec.method_name));
   if (!gate) return call.fail(call.make_error(gate.error().code, gate.error().message));
   if (*gate) call.gate = *std::move(gate);

@@ -98,7 +98,7 @@ class outgoing_call final : public runtime::completed_call, public subject_sourc
   std::shared_ptr<std::atomic<bool>> failed_after_retry;
   /// If set, the call is sent only once this gate is open. If it does not open in time, the call fails.
   std::shared_ptr<runtime::output_gate> gate;
-  /// If set, it decides whether the call is sent, unless the call has an idempotency key.
+  /// If set, it decides whether the call is sent, unless it goes to a virtual actor with an idempotency key.
   std::shared_ptr<runtime::repeat_guard> guard;
 
   /// `on_done` runs on the actor that owns this queue, or on the event loop if the queue is null.

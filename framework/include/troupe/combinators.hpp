@@ -182,7 +182,8 @@ class task_group {
   /// Destroys the unfinished tasks. Returns false if some are in an `uninterruptible` section, in which case
   /// the caller must await `finish_sections`.
   bool abandon_rest();
-  task<> finish_sections();
+  /// Unless it `discards_results`, a task that ends without suspending after its section keeps its result.
+  task<> finish_sections(bool discards_results = true);
 
   /// Returns the position of the task that finished last.
   std::size_t last_finished() const { return last_finished_; }
@@ -346,8 +347,16 @@ namespace detail {
 template <class T>
 task<T> run_uninterruptibly(task<T> operation) {
   uninterruptible_section section;
-  co_await section.enter();
-  co_return co_await std::move(operation);
+  auto& environment = co_await this_task();
+  co_await section.enter(environment);
+  if constexpr (std::is_void_v<T>) {
+    co_await std::move(operation);
+    co_await section.leave();
+  } else {
+    T value = co_await std::move(operation);
+    co_await section.leave();
+    co_return std::move(value);
+  }
 }
 
 /// Sleeps even if the request is cancelled.
@@ -362,7 +371,7 @@ task<result<T>> race_with_timer(duration limit, task<T> operation, task<> alarm 
   group.add(work);
   group.add(timer);
   co_await group;
-  if (!group.abandon_rest()) co_await group.finish_sections();
+  if (!group.abandon_rest()) co_await group.finish_sections(false);
   if (!task_access::frame(work))
     co_return error{code::deadline_exceeded, "the operation did not finish within " + format_duration(limit)};
   if constexpr (std::is_void_v<T>)
@@ -386,9 +395,10 @@ auto with_timeout(saturated_duration limit, Operation&& operation) {
   return fallible(detail::race_with_timer(limit, detail::as_task(std::forward<Operation>(operation))));
 }
 
-/// Returns a task that awaits `operation` to its end. No cancellation or load shedding interrupts its waits,
-/// and an enclosing `with_timeout`, `when_any` or time limit waits for it. Use it for steps that must all
-/// happen, and give any wait in it that may never end its own `with_timeout`.
+/// Returns a task that awaits `operation` to its end, unless its service is destroyed first. No cancellation
+/// or load shedding interrupts its waits, the calls that it awaits inherit no deadline, and an enclosing
+/// `with_timeout`, `when_any` or time limit waits for it. Use it for steps that must all happen, and give any
+/// wait in it that may never end its own `with_timeout`.
 template <detail::awaitable Operation>
 auto uninterruptible(Operation&& operation) {
   return detail::run_uninterruptibly(detail::as_task(std::forward<Operation>(operation)));

@@ -96,6 +96,11 @@ class context {
   /// Returns the call's cluster-wide unique id, which is the same for all attempts. `troupe explain` accepts
   /// it.
   std::string call_id() const;
+  /// Returns an idempotency key, of 32 hexadecimal digits, for one `step` of this handler, such as "charge".
+  /// It is the same in each attempt of a call, a durable message or a reminder's firing, and when a client
+  /// repeats the call with its own key. Throws `std::logic_error` in any other hook, timer or background
+  /// task.
+  std::string idempotency_key(std::string_view step) const;
   /// Returns the caller's name, for logging. A node appears as its name, such as "shop-1". A client with a
   /// certificate, or a caller behind a gateway, appears as "client:web", "user:ann" or "anonymous". For
   /// access decisions, use `user` or `peer_identity`, which are authenticated.

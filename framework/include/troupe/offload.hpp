@@ -12,6 +12,7 @@
 // own or share everything that it uses, and must not access the service's members.
 #pragma once
 
+#include <cstdint>
 #include <exception>
 #include <functional>
 #include <memory>
@@ -155,13 +156,15 @@ using offloaded_job = std::function<void(std::exception_ptr)>;
 
 enum class pool_kind : bool { worker, blocking };
 
-enum class wait_kind : bool {
-  local,  // ends by itself, so it does not fail in a handler that may write
-  io,     // is part of an operation that can fail anyway, so it is cancelled and shed in any handler
+/// The first two end by themselves, so they do not fail in a handler that may write.
+enum class wait_kind : std::uint8_t {
+  lock,
+  thread,
+  io,  // is part of an operation that can fail anyway, so it is cancelled and shed in any handler
 };
 
 /// Waits for a thread of `pool`, and starts `job` on it. If the task throws, the job never runs.
-task<> start_job(pool_kind pool, offloaded_job job, wait_kind kind = wait_kind::local);
+task<> start_job(pool_kind pool, offloaded_job job, wait_kind kind = wait_kind::thread);
 
 /// Runs `work` on a thread of `pool`, and returns its result.
 template <class Work>

@@ -40,19 +40,22 @@ class async_semaphore {
   /// Holds one permit. The destructor releases it, and may run on any thread.
   class permit {
    public:
-    explicit permit(std::shared_ptr<const void> held) : held_(std::move(held)) {}
+    permit(std::shared_ptr<const void> held, std::shared_ptr<const void> holder)
+        : held_(std::move(held)), holder_(std::move(holder)) {}
     permit(permit&&) noexcept = default;
     permit& operator=(permit&&) = delete;
     ~permit() { detail::abandonment::release(std::move(held_)); }
 
    private:
     std::shared_ptr<const void> held_;
+    std::shared_ptr<const void> holder_;  // shows that a request holds a lock; may be null
   };
 
   /// Returns a task that yields a `permit` as soon as one is available. Throws `std::logic_error` if called
   /// outside a handler.
   ///
-  /// A handler that may write gets its permit even if its request is cancelled or late. In a `readOnly`
+  /// A handler that may write gets its permit even if its request is cancelled or late, unless it seems
+  /// deadlocked: it holds another permit, and this semaphore has granted none for a minute. In a `readOnly`
   /// handler or a background task, awaiting it throws `operation_cancelled` after a cancellation. In a
   /// `readOnly` handler, it also throws `application_error` with RESOURCE_EXHAUSTED if the request is shed,
   /// or with DEADLINE_EXCEEDED if its deadline passes. Inside `uninterruptible`, it throws none of these.

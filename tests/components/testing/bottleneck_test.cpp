@@ -62,6 +62,7 @@ class work_service final : public bottleneck::WorkService {
     } else if (backend_.waits == style::hot_key || backend_.waits == style::poll_or_work) {
       if (work > 0s) co_await use_permit(work);
     } else if (backend_.waits == style::uninterruptible) {
+      co_await sleep(1ms);  // so that a whole burst starts
       co_await uninterruptible(use_permit(work));
     } else if (backend_.waits == style::nested_call) {
       const auto reply = co_await host_.client<Work>("inner").run(ctx, micros).result();
@@ -308,7 +309,7 @@ TEST_CASE("an uninterruptible wait is never shed") {
   simulate_once(1, [](simulation& sim) {
     const auto& replica = add_replica(sim, style::uninterruptible);
     auto& counts = sim.make_fixture<call_counts>();
-    for (int i = 0; i < 34; ++i) sim.client<Work>().run(400'000).timeout(1s).then(counts.callback());
+    for (int i = 0; i < 50; ++i) sim.client<Work>().run(100'000).timeout(1s).then(counts.callback());
     sim.wait(2s);
     CHECK(replica.running > 0);
     CHECK(counts.shed == 0);

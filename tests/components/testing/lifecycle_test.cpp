@@ -270,11 +270,13 @@ TEST_CASE("a task of on_start that throws restarts its service, and a task of a 
       if (plan.starts == 1) ctx.spawn(fail_later);
       co_return;
     };
-    plan.on_request = [fail_later](troupe::context& ctx) -> troupe::task<> {
+    const auto spawn_failure = [fail_later](troupe::context& ctx) -> troupe::task<> {
       co_return ctx.spawn(fail_later);
     };
     const auto worker = sim.host<lifecycle::scripted_worker>(1, &plan);
-    sim.wait(std::chrono::seconds(10));
+    sim.check(worker.work(7000).result().wait(), "a running handler finishes first");
+    plan.on_request = spawn_failure;
+    sim.wait(std::chrono::seconds(5));
     sim.check(plan.starts == 2, "the service has restarted");
     sim.check(lifecycle::logged(sim, "a task of on_start() threw an exception: cannot write"),
               "it is logged");

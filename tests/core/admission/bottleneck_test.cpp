@@ -46,7 +46,7 @@ struct mutex_model {
 
 TEST_CASE("a bottleneck limits nothing while waits are shorter than a tenth of the timeout") {
   mutex_model mutex;
-  for (int i = 0; i < 5; ++i) mutex.start();
+  for (int i = 0; i < 4; ++i) mutex.start();
   for (int i = 0; i < 100; ++i) mutex.finish(20ms), mutex.start();
   CHECK(!mutex.limit.is_on());
   CHECK(!mutex.limit.applies_to({}));

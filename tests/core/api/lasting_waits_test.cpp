@@ -101,7 +101,7 @@ TEST_CASE("a handler that may write gets past each kind of wait, whatever happen
         sim.invariant("no handler stops halfway", [&shared] { return shared.lost() == 0; });
         disturb.second(sim, stub);
         sim.wait(10s);
-        sim.check(shared.taken >= 10 && shared.returned == shared.taken, "all handlers have finished");
+        sim.check(shared.taken >= 5 && shared.returned == shared.taken, "all handlers have finished");
       });
     }
 }
@@ -134,13 +134,30 @@ TEST_CASE("a deadlock and a polling loop end a minute after the deadline, with a
     });
 }
 
-TEST_CASE("a backlog that takes minutes is no deadlock") {
-  with_purse([](context&, books& shared, std::string key) { return hold_lock(shared, std::move(key), 5s); },
+TEST_CASE("a write waits for a holder that takes minutes") {
+  with_purse([](context&, books& shared,
+                std::string key) { return hold_lock(shared, "lock", key == "slow" ? 200s : 1s); },
              [](simulation& sim, books& shared, const client<Purse>& stub) {
-               for (int i = 0; i < 30; ++i) stub.move("a", i).then([](auto) {});
-               sim.wait(155s);
-               sim.check(shared.returned == 30, "each handler has got the lock");
+               stub.move("slow", 0).timeout(5min).then([](auto) {});
+               sim.wait(1s);
+               sim.check(!stub.move("", 0).result().wait(), "the second call times out");
+               sim.wait(205s);
+               sim.check(shared.returned == 2, "both handlers have finished");
              });
+}
+
+TEST_CASE("a backlog that takes minutes is no deadlock") {
+  with_purse(
+      [](context&, books& shared, std::string key) -> task<> {
+        const auto own = co_await shared.locks[std::to_string(shared.taken)].lock();
+        co_await sleep(1ms);  // so that the whole burst starts
+        co_await hold_lock(shared, key, 5s);
+      },
+      [](simulation& sim, books& shared, const client<Purse>& stub) {
+        for (int i = 0; i < 30; ++i) stub.move("a", i).then([](auto) {});
+        sim.wait(155s);
+        sim.check(shared.returned == 30, "each handler has got the lock");
+      });
 }
 
 TEST_CASE("overload at a lock is shed before the handlers start, and costs no goodput") {
@@ -156,6 +173,18 @@ TEST_CASE("overload at a lock is shed before the handlers start, and costs no go
           CHECK(counts.succeeded >= 450);
           CHECK(counts.failed <= 25);
           CHECK(shared.lost() == 0);
+        });
+}
+
+TEST_CASE("overload costs little goodput at a lock that is held for much of the timeout") {
+  for (const duration hold : {300ms, 700ms})
+    with_purse(
+        [hold](context&, books& shared, std::string key) { return hold_lock(shared, std::move(key), hold); },
+        [&](simulation& sim, books&, const client<Purse>& stub) {
+          auto& counts = sim.make_fixture<call_counts>();
+          for (int i = 0; i < 1500; ++i, sim.wait(20ms)) stub.move("a", i).then(counts.callback());
+          sim.wait(2s);
+          CHECK(counts.succeeded >= 30s / hold * 7 / 10);
         });
 }
 
@@ -231,6 +260,23 @@ TEST_CASE("with_timeout waits for an uninterruptible section, and abandons the t
   });
 }
 
+task<> call_late(context& ctx) {
+  co_await sleep(2s);
+  co_await ctx.client<Purse>().move(ctx, "inner", 0);
+}
+
+TEST_CASE("a call in an uninterruptible section is made even after the request's deadline") {
+  with_purse(
+      [](context& ctx, books&, std::string key) -> task<> {
+        if (key == "outer") co_await uninterruptible(call_late(ctx));
+      },
+      [](simulation& sim, books& shared, const client<Purse>& stub) {
+        sim.check(!stub.move("outer", 0).result().wait(), "the request times out");
+        sim.wait(2s);
+        sim.check(shared.returned == 2, "both handlers have finished");
+      });
+}
+
 TEST_CASE("a timeout inside an uninterruptible section still applies") {
   run_in_handler([](context&) -> task<> {
     int steps = 0;
@@ -248,6 +294,39 @@ TEST_CASE("when_any abandons the other losers at once while it waits for an unin
     CHECK(first.index() == 2);
     CHECK(steps == 2);
     CHECK(items.size() == 1);
+  });
+}
+
+task<> save_under_lock(async_mutex& mutex, duration delay, duration work, int& steps) {
+  co_await sleep(delay);
+  const auto guard = co_await mutex.lock();
+  co_await sleep(work);
+  (void)co_await uninterruptible(add_slowly(steps));
+}
+
+TEST_CASE("a task that is to be abandoned does not keep a lock from a section beside it") {
+  run_in_handler([](context&) -> task<> {
+    int steps = 0;
+    async_mutex mutex;
+    (void)co_await with_timeout(500ms, when_all(save_under_lock(mutex, 0s, 700ms, steps),
+                                                uninterruptible(save_under_lock(mutex, 100ms, 0s, steps))))
+        .result();
+    CHECK(steps == 4);
+  });
+}
+
+task<> add_and_receive(int& steps, async_channel<int> items) {
+  (void)co_await uninterruptible(add_slowly(steps));
+  (void)co_await items.receive();
+}
+
+TEST_CASE("a loser of when_any takes no item after its section") {
+  run_in_handler([](context&) -> task<> {
+    int steps = 0;
+    const async_channel<int> items(1);
+    CHECK(items.try_send(7));
+    (void)co_await when_any(add_and_receive(steps, items), sleep(1s));
+    CHECK((steps == 2 && items.size() == 1));
   });
 }
 

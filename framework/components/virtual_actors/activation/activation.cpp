@@ -345,6 +345,11 @@ std::shared_ptr<runtime::repeat_guard> activation::repeat_guard() {
   return guard;
 }
 
+std::string activation::name_stored_work() {
+  if (is_delivery_) return name() + ": " + messages().describe_delivery();
+  return cold_ ? cold_->firing_name : std::string();
+}
+
 std::exception_ptr activation::find_refusal() const {
   return cold_ && cold_->guard ? cold_->guard->refusal() : nullptr;
 }
@@ -408,7 +413,8 @@ task<std::exception_ptr> activation::fail_call() {
   if (refusal)
     runtime().log_error("a retried call to " + name() + " fails with ABORTED, because it calls " +
                         cold_->guard->refused_target() +
-                        ", which is not idempotent; use send_message(), or pass an idempotency key");
+                        ", which is not idempotent; declare it idempotent if it is, or for a virtual actor, "
+                        "use send_message() or ctx.idempotency_key()");
   if (end_reason()) co_return refusal;
   if (cold_) clear_suspect(storage_, cold_->suspect_call);
   if (call_ != nullptr && call_->may_be_repetition() && !has_committed_early_)
@@ -792,6 +798,8 @@ task<> activation::run_reminder_hook(const std::string& name, scheduled_timer ti
         std::chrono::microseconds(std::max(runtime().store_time(), timer.due) - timer.due));
   const reminder firing{name.substr(1), timer.payload, timer.retry.attempts};
   const auto fire = [&](context& ctx) -> task<> {
+    cold_->firing_name = this->name() + ": " + subject + " at " + std::to_string(timer.due);
+    KJ_DEFER(cold_->firing_name.clear());
     auto span = trace_firing(ctx, subject, timer);
     if (span.is_recording()) span.set_attribute("troupe.actor", this->name());
     co_await object_->on_reminder(ctx, firing);

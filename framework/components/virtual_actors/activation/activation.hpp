@@ -184,6 +184,7 @@ class activation final : public activation_interface, private actor_storage::lis
     std::unique_ptr<message_delivery> messages;
     work_source last_source = work_source::inbox;
     std::string firing_reminder;  // its entry's name; cleared if a sealed change touches the entry
+    std::string firing_name;      // while `on_reminder` runs; see `name_stored_work`
     std::string suspect_call;     // the name of this turn's call, if it may be a suspect
     change_signals signals;
     std::shared_ptr<nested_call_guard> guard;  // of the current turn
@@ -220,6 +221,7 @@ class activation final : public activation_interface, private actor_storage::lis
   /// Discards the turn's uncommitted changes.
   void roll_back();
   std::shared_ptr<runtime::repeat_guard> repeat_guard() override;
+  std::string name_stored_work() override;
   /// See `nested_call_guard::refusal`.
   std::exception_ptr find_refusal() const;
   void end_guard();

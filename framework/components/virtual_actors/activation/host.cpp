@@ -9,6 +9,7 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/ids.hpp>
 
+#include "api/idempotency_keys.hpp"
 #include "base/ip_range.hpp"
 #include "server/incoming_request.hpp"
 #include "server/result_stream.hpp"
@@ -22,23 +23,6 @@ constexpr std::size_t max_idempotency_key_bytes = 255;
 
 bool is_read_only(const method_descriptor& method) {
   return method.traits.idempotency == rpc::idempotency::read_only;
-}
-
-/// Joins `parts` so that different lists give different strings.
-std::string join_unambiguously(std::initializer_list<std::string_view> parts) {
-  std::string joined;
-  for (const auto part : parts) joined.append(std::to_string(part.size())).append(":").append(part);
-  return joined;
-}
-
-/// Identifies the client that started the request's call chain, and its end user. Returns an empty string if
-/// it has neither, so all nodes count as one principal.
-std::string original_principal(const context& ctx) {
-  auto origin = ctx.origin_identity();
-  if (const auto parsed = parse_principal(origin); parsed && parsed->kind == principal_kind::node)
-    origin.clear();
-  const auto* const user = ctx.user();
-  return user != nullptr ? join_unambiguously({origin, user->issuer(), user->subject()}) : origin;
 }
 
 /// Returns true if a metadata entry differs between the repetitions of a request, and is no credential.

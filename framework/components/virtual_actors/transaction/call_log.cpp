@@ -224,8 +224,7 @@ task<result<std::optional<logged_call>>> check_call(actor_storage& stored, const
   if (outcome != call_outcome::NO_EFFECT)
     co_return error{code::aborted,
                     "an earlier attempt of this call committed changes or made other calls, but did not "
-                    "succeed, so the call "
-                    "is not executed again; check its effects before you repeat it"};
+                    "succeed, so the call is not executed again; check its effects before you repeat it"};
   if (attempt.account != 0 && (has_key || has_entries)) {
     const auto used = co_await usage_of(stored, attempt.account);
     if (used - std::min(used, history.released_bytes) >= stored.runtime().max_result_bytes)

@@ -29,7 +29,7 @@ class actor_storage;
 /// Decides what to do with an attempt. Returns nothing if it may run, or else the earlier one.
 /// Fails with:
 /// - `aborted` if an earlier attempt stopped after a commit or a nested call, or if the caller no longer
-/// waits for this one;
+///   waits for this one;
 /// - `failed_precondition` if its idempotency key was used for another request;
 /// - `resource_exhausted` if its principal has reached `runtime_context::max_result_bytes`.
 task<result<std::optional<logged_call>>> check_call(actor_storage& stored, const call_identity& attempt);

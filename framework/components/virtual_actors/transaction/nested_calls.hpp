@@ -4,8 +4,7 @@
 // - A router marks the attempts that follow a lost one. Such an attempt sends no such call, and fails. The
 //   first attempt pays nothing for this.
 // - A client's own repetition, with an idempotency key, has no such mark. The actor therefore records the key
-// as
-//   used before the first such call leaves.
+//   as used before the first such call leaves.
 #pragma once
 
 #include <exception>

@@ -30,6 +30,15 @@ class payee final : public PayeeService {
   ledger& books_;
 };
 
+class till final : public TillService {
+ public:
+  explicit till(ledger* books) : books_(*books) {}
+  task<> add(context&) override { co_return void(++books_.received); }
+
+ private:
+  ledger& books_;
+};
+
 class payer final : public PayerService {
  public:
   explicit payer(ledger* books) : books_(*books) {}
@@ -39,9 +48,10 @@ class payer final : public PayerService {
     books_.payer_node = ctx.node_name();
     ++state_.edit()->payments;
     co_await send(ctx, style);
-    co_await sleep(1s);
+    if (style != "in a message" && style != "in a reminder") co_await sleep(1s);
     co_return state_->payments;
   }
+  task<> on_reminder(context& ctx, const reminder&) override { (void)co_await pay(ctx, "with a key"); }
   task<std::uint32_t> payments(context&) override { co_return state_->payments; }
 
  private:
@@ -58,7 +68,15 @@ class payer final : public PayerService {
       if (!paid) throw application_error(code::failed_precondition, "nothing was paid");
     }
     if (style == "idempotent") co_await stub.touch(ctx, "bob");
-    if (style == "with a key") co_await stub.add(ctx, "bob").metadata("idempotency-key", ctx.call_id());
+    if (style == "with a key")
+      co_await stub.add(ctx, "bob").metadata("idempotency-key", ctx.idempotency_key("pay"));
+    if (style == "in two steps")
+      for (const auto* step : {"first", "second"})
+        co_await stub.add(ctx, "bob").metadata("idempotency-key", ctx.idempotency_key(step));
+    if (style == "to a service that ignores its key")
+      co_await ctx.client<Till>().add(ctx).metadata("idempotency-key", ctx.idempotency_key("pay"));
+    if (style == "in a message") send_message(ctx.actor<Payer>(key()).pay("with a key"), 100ms);
+    if (style == "in a reminder") set_reminder("pay", {});
     if (style == "as a message") send_message(stub.add(ctx, "bob"));
     if (style == "after a commit") {
       co_await sleep(1s);
@@ -79,6 +97,7 @@ struct payment_cluster {
   explicit payment_cluster(simulation& owner) : sim(owner) {
     sim.host<payee>(1, &books);
     sim.host<payer>(2, &books);
+    sim.host<till>(1, &books);
     sim.wait(4s);
   }
   auto pay(const std::string& style) const { return sim.actor<Payer>("ann").pay(style); }
@@ -112,7 +131,7 @@ bool fails_with(const response<std::uint32_t>& reply, code expected) {
 
 TEST_CASE("a retried turn fails with ABORTED instead of repeating a call that is not idempotent") {
   for (const std::string style : {"awaited", "without a context", "ignoring errors", "one-way", "in a job",
-                                  "in a callback", "with another error"})
+                                  "in a callback", "with another error", "to a service that ignores its key"})
     with_payers([&](simulation& sim, payment_cluster& cluster) {
       const auto reply = cluster.interrupt(cluster.pay(style));
       sim.check(fails_with(reply, code::aborted) && reply.error().may_have_executed,
@@ -150,6 +169,32 @@ TEST_CASE("a call with an idempotency key fails over until it has made a call, a
     sim.check(pay().wait() == 1, "a repetition gets the result");
     sim.check(cluster.books.received == 1 && cluster.payments() == 1, "it takes effect once");
   });
+}
+
+TEST_CASE("a call that is too late to be sent does not use up the idempotency key") {
+  with_payers([](simulation& sim, payment_cluster& cluster) {
+    const auto pay = [&] { return cluster.pay("late").metadata("idempotency-key", "1"); };
+    sim.check(!pay().timeout(500ms).result().wait(), "the first call times out");
+    sim.check(pay().wait() == 1 && cluster.books.received == 1, "its repetition runs");
+  });
+}
+
+TEST_CASE("a derived key is the same when a client, a message or a reminder repeats the work") {
+  with_payers([](simulation& sim, payment_cluster& cluster) {
+    const auto pay = [&] { return cluster.pay("in two steps").metadata("idempotency-key", "1"); };
+    sim.check(!cluster.interrupt(pay().timeout(520ms)), "the first call fails");
+    sim.check(pay().wait() == 1 && cluster.books.received == 2, "each step takes effect once");
+  });
+  for (const std::string style : {"in a message", "in a reminder"})
+    with_payers([&](simulation& sim, payment_cluster& cluster) {
+      sim.check(cluster.interrupt(cluster.pay(style)), style + ": it is stored");
+      sim.wait(30s);
+      sim.check(cluster.books.attempts == 3 && cluster.books.received == 1,
+                style + ": it pays once in two runs");
+      cluster.pay(style).wait();
+      sim.wait(5s);
+      sim.check(cluster.books.received == 2, style + ": the next one has another key");
+    });
 }
 
 TEST_CASE("a stored result goes only to a request with the same credentials") {

@@ -19,3 +19,7 @@ interface Payee $Troupe.service("pay.Payee") $Troupe.virtualActor $Troupe.timeou
   touch @1 (name :Text $Troupe.affinityKey) -> () $Troupe.idempotency(idempotent);
   ping @2 (name :Text $Troupe.affinityKey) -> () $Troupe.idempotency(readOnly);
 }
+
+interface Till $Troupe.service("pay.Till") {
+  add @0 () -> ();
+}

@@ -7,8 +7,7 @@
 // - Customers transfer money between the accounts of examples/bank. The final balances must match the
 //   transfers that were confirmed to the customers.
 // - Wallets pay by calling each other. No payment may arrive twice. One without an idempotency key may fail
-// with
-//   ABORTED.
+//   with ABORTED.
 #include <array>
 #include <atomic>
 #include <cstdio>

@@ -17,7 +17,7 @@ class wallet final : public bench::WalletService {
   troupe::task<> pay(troupe::context& ctx, std::string payee, bool has_key) override {
     ++state_.edit()->payments;
     co_await ctx.actor<bench::Wallet>(payee).receive().metadata("idempotency-key",
-                                                                has_key ? ctx.call_id() : "");
+                                                                has_key ? ctx.idempotency_key("pay") : "");
     co_await ctx.sleep(
         std::chrono::milliseconds(50));  // so that many faults strike between the call and the commit
   }

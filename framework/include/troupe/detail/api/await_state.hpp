@@ -168,16 +168,18 @@ class abandon_scope {
   }
   /// Returns true while the task must not be destroyed.
   bool has_open_section() const { return open_sections_ > 0; }
-  /// Keeps the task from entering another section, and calls `on_closed` once the open ones have ended. The
-  /// task is still running at that time.
+  /// Calls `on_closed` once the open sections have ended. The task then enters no other one, but runs on
+  /// until it next suspends.
   void close(std::function<void()> on_closed) { on_closed_ = std::move(on_closed); }
+
+  /// Makes a closed task stop right at the end of its last section, because its result would be discarded.
+  bool stops_after_sections = false;
 
  private:
   friend class uninterruptible_section;
 
   abandon_scope* outer_ = nullptr;
   std::uint32_t open_sections_ = 0;
-  bool is_section_ = false;
   std::function<void()> on_closed_;
 };
 
@@ -185,29 +187,22 @@ class abandon_scope {
 /// soon as its task may be destroyed. A cancellation does not end the wait.
 task<> close_scopes(std::vector<abandon_scope*> scopes, std::function<void(std::size_t)> on_closed = {});
 
-/// Awaiting this makes the rest of the current task an `uninterruptible` section, which lasts until this
-/// object is destroyed. If the task is only waiting to be abandoned, it stays suspended instead.
+/// Makes part of a task an `uninterruptible` section, from `enter` until `leave` or the destructor. Awaiting
+/// the result of either function suspends a task for good if it is only waiting to be abandoned.
 class uninterruptible_section {
  public:
   uninterruptible_section() = default;
   uninterruptible_section(const uninterruptible_section&) = delete;
   ~uninterruptible_section();
 
-  struct awaiter {
-    bool await_ready() const noexcept { return false; }
-    template <class Promise>
-    bool await_suspend(std::coroutine_handle<Promise> frame) const noexcept {
-      return !section->try_enter(frame.promise().environment());
-    }
-    void await_resume() const noexcept {}
-
-    uninterruptible_section* section;
+  struct awaiter : std::suspend_always {
+    bool await_ready() const noexcept { return may_continue; }
+    bool may_continue;
   };
-  awaiter enter() { return {this}; }
+  awaiter enter(task_environment& environment);
+  awaiter leave();
 
  private:
-  bool try_enter(task_environment& environment);
-
   abandon_scope own_;
 };
 
