@@ -7,6 +7,8 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/synchronization.hpp>
 
+#include "runtime/clock.hpp"
+
 namespace troupe::detail {
 
 namespace {
@@ -53,26 +55,43 @@ void abandonment::release(std::shared_ptr<const void> permit) {
 
 // --- Uninterruptible sections --------------------------------------------------------------------------
 
-// A task that stayed suspended beside an open section could hold a lock that this section needs.
+void abandon_scope::close(std::function<void()> on_closed) {
+  on_closed_ = std::move(on_closed);
+  closed_at_ = runtime::now();
+}
+
+// A task beside an open section may hold a lock that this section needs, so it must get in eventually. If it
+// got in at once, overlapping loops of sections would never end. The delay doubles until it leaves a gap.
+duration uninterruptible_section::entry_delay(const task_environment& environment) {
+  auto delay = duration::zero();
+  for (const auto* scope = environment.scope; scope != nullptr && !scope->is_section_; scope = scope->outer_)
+    if (scope->on_closed_ && scope->has_open_section())
+      delay = std::max<duration>(delay, runtime::now() - scope->closed_at_ + 1ms);
+  return delay;
+}
+
 uninterruptible_section::awaiter uninterruptible_section::enter(task_environment& environment) {
   for (const auto* scope = environment.scope; scope != nullptr; scope = scope->outer_)
     if (scope->on_closed_ && !scope->has_open_section()) return {{}, false};
+  owner_ = environment.owner;
+  own_.is_section_ = true;
   environment = own_.nest_in({environment.owner, nullptr, environment.scope});
   for (auto* scope = own_.outer_; scope != nullptr; scope = scope->outer_) ++scope->open_sections_;
   return {{}, true};
 }
 
-uninterruptible_section::awaiter uninterruptible_section::leave() {
+uninterruptible_section::awaiter uninterruptible_section::leave(const std::exception_ptr& failure) {
   bool may_continue = true;
   for (auto* scope = std::exchange(own_.outer_, nullptr); scope != nullptr; scope = scope->outer_) {
     if (--scope->open_sections_ > 0 || !scope->on_closed_) continue;
     scope->on_closed_();
     may_continue &= !scope->stops_after_sections;
   }
+  if (!may_continue && failure && owner_ != nullptr) log_discarded(*owner_, failure);
   return {{}, may_continue};
 }
 
-uninterruptible_section::~uninterruptible_section() { (void)leave(); }
+uninterruptible_section::~uninterruptible_section() { (void)leave(nullptr); }
 
 task<> close_scopes(std::vector<abandon_scope*> scopes, std::function<void(std::size_t)> on_closed) {
   co_await detach_from_cancellation();
@@ -134,7 +153,6 @@ bool task_group::abandon_rest() {
 }
 
 task<> task_group::finish_sections(bool discards_results) {
-  const auto* const owner = (co_await this_task()).owner;
   std::vector<member_task*> losers;
   std::vector<abandon_scope*> scopes;
   for (auto& member : members_) {
@@ -143,11 +161,7 @@ task<> task_group::finish_sections(bool discards_results) {
     losers.push_back(&member);
     scopes.push_back(&member.scope);
   }
-  const std::function<void(std::size_t)> abandon = [&](std::size_t i) {
-    if (const auto failure = losers[i]->promise->failure(); failure && discards_results && owner != nullptr)
-      log_discarded(*owner, failure);
-    losers[i]->abandon_if_unfinished();
-  };
+  const std::function<void(std::size_t)> abandon = [&](std::size_t i) { losers[i]->abandon_if_unfinished(); };
   co_await close_scopes(std::move(scopes), abandon);
 }
 

@@ -43,9 +43,12 @@ actor_runtime::actor_runtime(const runtime_options& options)
       blocking_threads_(options.blocking) {
   const auto submit_to = [this](os::thread_pool& threads) {
     return [this, &threads](std::function<void()> job) {
-      if (has_threads()) return threads.submit(std::move(job));
-      loop().post(std::move(job));
-      return result<void>();
+      if (!has_threads()) return loop().post(std::move(job)), result<void>();
+      if (&threads == &blocking_threads_) return threads.submit(std::move(job));
+      return threads.submit([job = std::move(job)] {
+        actor_system::mark_pool_thread();  // so that the node refuses calls that would wait for this job
+        job();
+      });
     };
   };
   worker_pool_ = std::make_shared<job_pool>(

@@ -114,8 +114,8 @@ class actor_runtime {
   std::shared_ptr<const job_pool> worker_pool_, blocking_pool_;
   std::atomic<std::size_t> run_queue_count_{0};
 
-  /// Each actor holds a copy of `work_token_`, which it gets from
-  /// `weak_work_token_`. `work_done_` becomes ready when the last copy is gone.
+  /// Each actor holds a copy of `work_token_`, which it gets from `weak_work_token_`. `work_done_` becomes
+  /// ready when the last copy is gone.
   std::shared_ptr<void> work_token_;
   std::weak_ptr<void> weak_work_token_;
   std::future<void> work_done_;

@@ -58,7 +58,7 @@ class execution {
   admission::request_queue::visit_list visits;            // Likewise.
   std::vector<std::uint64_t> features;                    // Caches `features_of`.
   bool shows_persistent_timeouts = false;                 // The result of `request_queue::finish`.
-  std::uint64_t fingerprint = 0;                          // Caches `virtual_actors::fingerprint_of`.
+  std::uint64_t fingerprint = 0;                          // Caches `fingerprint_of`.
   std::unique_ptr<rpc::span_attributes> span_attributes;  // May be null. Constant once `is_complete()`.
 
  private:

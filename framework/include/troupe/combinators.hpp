@@ -344,23 +344,24 @@ auto when_any(Range&& operations) {
 
 namespace detail {
 
+/// Sleeps even if the request is cancelled.
+task<> wait_out(duration delay);
+
 template <class T>
 task<T> run_uninterruptibly(task<T> operation) {
   uninterruptible_section section;
+  auto work = std::move(operation);
+  task_group group(1);
+  group.add(work);
   auto& environment = co_await this_task();
+  if (const auto delay = uninterruptible_section::entry_delay(environment); delay > duration::zero())
+    co_await wait_out(delay);
   co_await section.enter(environment);
-  if constexpr (std::is_void_v<T>) {
-    co_await std::move(operation);
-    co_await section.leave();
-  } else {
-    T value = co_await std::move(operation);
-    co_await section.leave();
-    co_return std::move(value);
-  }
+  co_await group;
+  auto& outcome = task_access::frame(work).promise();
+  co_await section.leave(outcome.failure());
+  co_return outcome.take();
 }
-
-/// Sleeps even if the request is cancelled.
-task<> wait_out(duration delay);
 
 /// If `alarm` is set, its end replaces that of `limit`.
 template <class T>

@@ -98,8 +98,8 @@ class context {
   std::string call_id() const;
   /// Returns an idempotency key, of 32 hexadecimal digits, for one `step` of this handler, such as "charge".
   /// It is the same in each attempt of a call, a durable message or a reminder's firing, and when a client
-  /// repeats the call with its own key. Throws `std::logic_error` in any other hook, timer or background
-  /// task.
+  /// repeats the call with its own key, parameters and credentials. Throws `std::logic_error` in any other
+  /// hook, timer or background task.
   std::string idempotency_key(std::string_view step) const;
   /// Returns the caller's name, for logging. A node appears as its name, such as "shop-1". A client with a
   /// certificate, or a caller behind a gateway, appears as "client:web", "user:ann" or "anonymous". For

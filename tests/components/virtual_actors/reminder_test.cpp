@@ -105,7 +105,7 @@ TEST_CASE("a handler that throws sets no reminder and a spawned task runs as a l
     throw std::runtime_error("no");
   });
   world.run([](activation& actor) {
-    actor.spawn([](activation& self) -> task<> { co_await increment(self); }(actor));
+    actor.spawn([&actor](troupe::context&) { return increment(actor); });
     return increment(actor);
   });
   world.advance(5s);

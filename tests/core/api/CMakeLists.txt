@@ -12,6 +12,7 @@ troupe_add_test(api
     interface_test.cpp
     connection_pool_test.cpp
     connection_replacement_test.cpp
+    derived_key_test.cpp
     lasting_waits_test.cpp
     misuse_test.cpp
     await_state_test.cpp

@@ -101,7 +101,7 @@ TEST_CASE("a handler that may write gets past each kind of wait, whatever happen
         sim.invariant("no handler stops halfway", [&shared] { return shared.lost() == 0; });
         disturb.second(sim, stub);
         sim.wait(10s);
-        sim.check(shared.taken >= 5 && shared.returned == shared.taken, "all handlers have finished");
+        sim.check(shared.taken >= 4 && shared.returned == shared.taken, "all handlers have finished");
       });
     }
 }
@@ -315,8 +315,31 @@ TEST_CASE("a task that is to be abandoned does not keep a lock from a section be
   });
 }
 
-task<> add_and_receive(int& steps, async_channel<int> items) {
-  (void)co_await uninterruptible(add_slowly(steps));
+task<> add_forever_after(duration delay, int& steps) {
+  co_await sleep(delay);
+  co_await add_forever(steps);
+}
+
+TEST_CASE("a timeout ends loops whose sections overlap") {
+  run_in_handler([](context&) -> task<> {
+    int steps = 0;
+    const auto outcome =
+        co_await with_timeout(20s, when_all(add_forever(steps), add_forever_after(7s, steps))).result();
+    CHECK((!outcome && steps % 2 == 0));
+  });
+}
+
+task<int> add_and_throw(int& steps) {
+  (void)co_await add_slowly(steps);
+  throw std::runtime_error("out of coins");
+}
+
+task<> add_and_receive(task<int> addition, async_channel<int> items) {
+  try {
+    (void)co_await uninterruptible(std::move(addition));
+  } catch (const std::runtime_error& failure) {
+    FAIL_CHECK("the loser has gone on to catch: ", failure.what());
+  }
   (void)co_await items.receive();
 }
 
@@ -325,9 +348,22 @@ TEST_CASE("a loser of when_any takes no item after its section") {
     int steps = 0;
     const async_channel<int> items(1);
     CHECK(items.try_send(7));
-    (void)co_await when_any(add_and_receive(steps, items), sleep(1s));
-    CHECK((steps == 2 && items.size() == 1));
+    (void)co_await when_any(add_and_receive(add_slowly(steps), items), sleep(1s));
+    (void)co_await when_any(add_and_receive(add_and_throw(steps), items), sleep(1s));
+    CHECK((steps == 4 && items.size() == 1));
   });
+}
+
+TEST_CASE("the exception of a section that has lost in when_any is logged") {
+  with_purse(
+      [](context&, books&, std::string) -> task<> {
+        int steps = 0;
+        (void)co_await when_any(uninterruptible(add_and_throw(steps)), sleep(1s));
+      },
+      [](simulation& sim, books&, const client<Purse>& stub) {
+        sim.check(stub.move("", 0).timeout(1min).result().wait(), "the call succeeds");
+        sim.check(has_logged(sim, "out of coins"), "the node logs the exception");
+      });
 }
 
 TEST_CASE("a timer's time limit waits for an uninterruptible section") {

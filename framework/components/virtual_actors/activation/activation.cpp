@@ -11,6 +11,7 @@
 #include "api/background_tasks.hpp"
 #include "api/context_switch.hpp"
 #include "api/handler_host.hpp"
+#include "api/idempotency_keys.hpp"
 #include "api/time_limit.hpp"
 #include "api/tracer.hpp"
 #include "base/escape.hpp"
@@ -346,7 +347,8 @@ std::shared_ptr<runtime::repeat_guard> activation::repeat_guard() {
 }
 
 std::string activation::name_stored_work() {
-  if (is_delivery_) return name() + ": " + messages().describe_delivery();
+  if (is_delivery_)
+    return join_unambiguously({runtime().service, key().text, messages().describe_delivery()});
   return cold_ ? cold_->firing_name : std::string();
 }
 
@@ -798,7 +800,7 @@ task<> activation::run_reminder_hook(const std::string& name, scheduled_timer ti
         std::chrono::microseconds(std::max(runtime().store_time(), timer.due) - timer.due));
   const reminder firing{name.substr(1), timer.payload, timer.retry.attempts};
   const auto fire = [&](context& ctx) -> task<> {
-    cold_->firing_name = this->name() + ": " + subject + " at " + std::to_string(timer.due);
+    cold_->firing_name = join_unambiguously({runtime().service, key().text, name, std::to_string(timer.due)});
     KJ_DEFER(cold_->firing_name.clear());
     auto span = trace_firing(ctx, subject, timer);
     if (span.is_recording()) span.set_attribute("troupe.actor", this->name());

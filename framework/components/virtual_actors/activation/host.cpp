@@ -1,7 +1,6 @@
 #include "virtual_actors/activation/host.hpp"
 
 #include <algorithm>
-#include <array>
 #include <exception>
 #include <optional>
 #include <utility>
@@ -10,7 +9,6 @@
 #include <troupe/ids.hpp>
 
 #include "api/idempotency_keys.hpp"
-#include "base/ip_range.hpp"
 #include "server/incoming_request.hpp"
 #include "server/result_stream.hpp"
 #include "wire/kj_errors.hpp"
@@ -25,30 +23,6 @@ bool is_read_only(const method_descriptor& method) {
   return method.traits.idempotency == rpc::idempotency::read_only;
 }
 
-/// Returns true if a metadata entry differs between the repetitions of a request, and is no credential.
-bool varies_between_repetitions(std::string_view key, std::string_view value) {
-  constexpr std::array<std::string_view, 8> keys = {rpc::idempotency_key_metadata,
-                                                    "baggage",
-                                                    "tracestate",
-                                                    "traceparent",
-                                                    "request-id",
-                                                    "x-request-id",
-                                                    "x-correlation-id",
-                                                    "user-agent"};
-  // The key of the client's address is an option of the gateway.
-  return std::ranges::find(keys, key) != keys.end() || parse_ip_address(value);
-}
-
-/// Many people can share a principal, as all anonymous clients do. A handler may then distinguish them by any
-/// metadata, such as a token, and a stored result skips that check. Returns 0 if there is no such metadata.
-std::uint64_t hash_credentials(const context& ctx) {
-  std::uint64_t hash = 0;
-  if (ctx.user() != nullptr) return hash;
-  for (const auto& [key, value] : ctx.all_metadata())
-    if (!varies_between_repetitions(key, value)) hash += hash_of(value, hash_of(key));
-  return hash;
-}
-
 /// Adds the request's idempotency key, if it has one, to `identity`. The key is scoped to the original
 /// principal, so that no principal can get the results of another.
 void add_idempotency_key(call_identity& identity, const context& ctx, std::uint64_t keep_until) {
@@ -60,7 +34,7 @@ void add_idempotency_key(call_identity& identity, const context& ctx, std::uint6
                                                         std::to_string(max_idempotency_key_bytes));
   const auto principal = original_principal(ctx);
   identity.idempotency_key = join_unambiguously({principal, key});
-  identity.fingerprint = fingerprint_of(ctx) ^ hash_credentials(ctx);
+  identity.fingerprint = fingerprint_with_credentials(ctx);
   identity.keep_until = std::max(identity.keep_until, keep_until);
   if (!principal.empty()) identity.account = hash_of(principal) | 1;
 }

@@ -194,8 +194,6 @@ task<> change_reminder(actor_storage& stored, const operator_command& command, s
   if (command.action == operator_command::kind::cancel)
     co_return stored.stage().own.erase(name_range::only(name));
   auto timer = value_or_throw(scheduled_timer::parse(*bytes), subject);
-  if (timer.retry.is_dead && timer.missed == missed_policy::skip)
-    timer.due = now;  // or it would be dropped as too late
   prepare_retry(timer.retry, subject, now);
   put_reminder(stored, name, timer);
 }

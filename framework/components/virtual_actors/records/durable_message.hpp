@@ -38,7 +38,8 @@ struct durable_message {
   std::uint64_t id() const;
   /// Returns the name of the message's entry. `kind` is `message`, `dead_letter` or `waiting_message`.
   std::string name_as(entry_kind kind) const;
-  /// Returns a name for log lines, such as "message 17 from bank.Account 'ann' to credit".
+  /// Returns a name for log lines, such as "message 17 from bank.Account 'ann' to credit". Its wording must
+  /// stay, because stored suspects and idempotency keys contain it.
   std::string describe() const;
 
   flat_struct call;  // a MessageCall

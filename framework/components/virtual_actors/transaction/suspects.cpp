@@ -6,7 +6,7 @@
 #include <troupe/ids.hpp>
 
 #include "api/handler_host.hpp"
-#include "server/incoming_request.hpp"
+#include "api/idempotency_keys.hpp"
 #include "virtual_actors/ownership/shard_ownership.hpp"
 #include "virtual_actors/records/records.hpp"
 #include "virtual_actors/transaction/actor_storage.hpp"
@@ -82,14 +82,6 @@ bool keeps_losing_commits(const actor_storage& stored, const std::string& work, 
 }
 
 }  // namespace
-
-std::uint64_t fingerprint_of(const context& ctx) {
-  auto& request = detail::context_access::request(ctx);
-  if (request.execution.fingerprint != 0) return request.execution.fingerprint;
-  const auto params = request.head.params.getAs<capnp::AnyStruct>().canonicalize();
-  const auto method = mix(request.head.method->interface_id) + request.head.method->ordinal;
-  return request.execution.fingerprint = hash_of(params.begin(), params.asBytes().size(), method) | 1;
-}
 
 std::string name_of_call(const context& ctx) {
   const auto label = detail::context_access::host(ctx).label_of(detail::context_access::request(ctx));

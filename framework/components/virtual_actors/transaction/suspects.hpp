@@ -27,8 +27,6 @@ struct runtime_context;
 std::string name_of_call(const context& ctx);
 /// The success of `work` does not clear this suspect, whose quarantine also applies to `work`.
 inline std::string name_of_callback(const std::string& work) { return "a callback of " + work; }
-/// Returns a hash of the method and the parameters. It is never 0.
-std::uint64_t fingerprint_of(const context& ctx);
 
 crash_recorder crash_recorder_for(const actor_storage& stored, std::string work);
 /// Returns a recorder that marks this replica as leaving, so that a crash whose cause is known counts against

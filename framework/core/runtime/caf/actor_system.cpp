@@ -142,6 +142,7 @@ bool actor_system::has_user_actors() const { return !user_actors_->list().empty(
 std::size_t actor_system::running_actors() const { return system_->registry().running(); }
 
 bool actor_system::is_on_pool_thread() { return caf_adapter::is_pool_thread; }
+void actor_system::mark_pool_thread() { caf_adapter::is_pool_thread = true; }
 
 void actor_system::run_detached(const std::function<void()>& work) {
   if (thread_locals_destroyed) return os::start_thread("cleanup thread", work).join();

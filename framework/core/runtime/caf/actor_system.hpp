@@ -110,8 +110,9 @@ class actor_system final : public os::executor {
   /// Returns the number of all actors that are alive, except hidden ones.
   std::size_t running_actors() const;
 
-  /// Returns true on a thread of the worker pool of any actor system.
+  /// Returns true on a thread of the worker pool of any actor system, and after `mark_pool_thread`.
   static bool is_on_pool_thread();
+  static void mark_pool_thread();
   /// Releases the current thread's reference to CAF's logger, which a thread acquires by spawning an actor. A
   /// thread that has spawned actors directly through CAF and keeps running must call this, or else destroying
   /// the system on another thread blocks forever.

@@ -39,6 +39,11 @@ class kiosk_service final : public KioskService {
     if (text == "throw") throw std::runtime_error("out of ink");
     if (text == "restart") throw restart_service("out of order");
     if (text == "slow") co_await troupe::sleep(1s);
+    if (text == "event") {
+      async_event event;
+      ctx.after(1s, [event](context&) mutable -> task<> { co_return event.set(); });
+      co_await event.wait();
+    }
     co_return std::string(text == "token" ? ctx.metadata("token") : text);
   }
   task<> ticks(context& ctx, std::uint64_t to, std::uint64_t after, sink<Tick> output) override {

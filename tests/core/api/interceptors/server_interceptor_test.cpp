@@ -150,10 +150,10 @@ TEST_CASE("a cancellation interrupts the handler unless proceed is uninterruptib
     })};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
     for (const auto* const protect : {"", "yes"}) {
-      CHECK_FALSE(kiosk.ask("slow").metadata("protect", protect).timeout(100ms).result().wait());
+      CHECK_FALSE(kiosk.ask("event").metadata("protect", protect).timeout(100ms).result().wait());
       sim.wait(2s);
     }
-    CHECK(events == journal{"slow", "CANCELLED", "slow", "OK"});
+    CHECK(events == journal{"event", "CANCELLED", "event", "OK"});
   });
 }
 

@@ -21,7 +21,7 @@ struct method_fixture {
   /// Records `count` responses with the given service time and 1 ms of network latency.
   void record_responses(int count, duration service_time) {
     for (int i = 0; i < count; ++i)
-      method.record_round_trip(service_time + 1ms, false, time_point{from_seconds(now_seconds)});
+      method.record_round_trip(service_time + 1ms, 1, false, time_point{from_seconds(now_seconds)});
     for (replica_index i = 0; i < 3; ++i)
       method.times(i).apply({.recent = {.service_time = service_time, .concurrency = 1}}, replicas[i]);
   }

@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <stdexcept>
@@ -20,6 +21,7 @@
 
 #include <troupe/application_error.hpp>
 #include <troupe/task.hpp>
+#include <troupe/time.hpp>
 
 namespace troupe::runtime {
 class run_queue;
@@ -170,7 +172,7 @@ class abandon_scope {
   bool has_open_section() const { return open_sections_ > 0; }
   /// Calls `on_closed` once the open sections have ended. The task then enters no other one, but runs on
   /// until it next suspends.
-  void close(std::function<void()> on_closed) { on_closed_ = std::move(on_closed); }
+  void close(std::function<void()> on_closed);
 
   /// Makes a closed task stop right at the end of its last section, because its result would be discarded.
   bool stops_after_sections = false;
@@ -180,6 +182,8 @@ class abandon_scope {
 
   abandon_scope* outer_ = nullptr;
   std::uint32_t open_sections_ = 0;
+  bool is_section_ = false;
+  time_point closed_at_;
   std::function<void()> on_closed_;
 };
 
@@ -199,11 +203,15 @@ class uninterruptible_section {
     bool await_ready() const noexcept { return may_continue; }
     bool may_continue;
   };
+  /// Returns how long a task must wait before it calls `enter`.
+  static duration entry_delay(const task_environment& environment);
   awaiter enter(task_environment& environment);
-  awaiter leave();
+  /// Logs `failure`, the exception of the section, if the task will not go on to receive it.
+  awaiter leave(const std::exception_ptr& failure);
 
  private:
   abandon_scope own_;
+  const context* owner_ = nullptr;
 };
 
 /// Throws std::logic_error because two coroutines use one end of a stream at the same time.
