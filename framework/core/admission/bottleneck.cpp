@@ -48,11 +48,8 @@ void bottleneck::leave(const visit& visitor, duration latency) {
   const bool was_full = !may_start();
   --in_flight_;
   waiting_ -= visitor.open_waits;
-  if (latency <= 0s) return;
-  const auto own_time = std::max<duration>(latency - visitor.waited, 1us);
-  mean_work_ += (own_time - mean_work_) / (mean_work_ == 0s ? 1 : 10);
-  if (!has_limit()) return;
-  const double work = to_seconds(own_time);
+  if (latency <= 0s || !has_limit()) return;
+  const double work = to_seconds(std::max<duration>(latency - visitor.waited, 1us));
   const double growth = std::min(2., (work + to_seconds(target())) / (work + to_seconds(visitor.waited)));
   if (visitor.rank == 0) {  // The handler has not waited, so there may be room for more.
     if (was_full && waiting_ == 0) limit_ += growth - 1;

@@ -45,8 +45,6 @@ class bottleneck {
   bool is_idle() const { return in_flight_ == 0; }
   bool applies_to(request_features features) const;
   bool may_start() const { return has_limit() ? in_flight_ + 1 <= limit_ : waiting_ < max_waiting_; }
-  /// Returns how long a handler takes without its wait, or 0 if none has finished.
-  duration mean_work() const { return mean_work_; }
   /// Turns the limit off if it has not been needed for a while. It `is_holding_back` requests now.
   void review(bool is_holding_back, time_point now);
 
@@ -77,7 +75,6 @@ class bottleneck {
   double limit_ = 0;  // 0 until a wait is too long, and then at least 1
   std::uint32_t in_flight_ = 0, waiting_ = 0;
   std::uint32_t max_waiting_ = min_burst;  // grows with each short wait
-  duration mean_work_{0};
   time_point last_progress_{}, last_needed_{};
   std::vector<feature_share> shares_;
   std::vector<std::uint64_t> common_features_;  // sorted

@@ -72,8 +72,8 @@ void request_queue::leave_spots(const start& started, const visit_list& visits, 
   hot_spot* entrance = started.source->spot;
   const auto leave = [&](hot_spot& spot, const bottleneck::visit& visit) {
     spot.limit.leave(visit, latency);
-    // The lane's own average starts at 0, and would let requests start that have too little time left.
-    spot.held.mean_latency = std::max(spot.held.mean_latency, spot.limit.mean_work());
+    // The waits vary as the limit probes. With their average, requests would start with too little time left.
+    spot.held.mean_latency = std::max(spot.held.mean_latency, latency);
     erase_if_unused(spot);
   };
   for (const auto& [spot, visit] : visits) {
