@@ -25,7 +25,7 @@ class cache_service final : public CacheService {
 
   troupe::task<InvalidateResults> invalidate(troupe::context& ctx, std::string key) override {
     if (key == "slow") co_await troupe::sleep(500ms);
-    ++(*calls_)[node_];
+    if (!ctx.cancelled()) ++(*calls_)[node_];
     co_return {.removed = 1, .tenant = std::string(ctx.metadata("tenant"))};
   }
 

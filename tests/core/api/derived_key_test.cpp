@@ -13,6 +13,7 @@ TEST_CASE("requests with one idempotency key get the same derived key only if th
     co_return void(keys.insert(ctx.idempotency_key("charge")));
   };
   with_purse(note_key, [&keys](simulation&, books&, const client<Purse>& stub) {
+    keys.clear();  // A simulation runs twice, to check that it is deterministic.
     const auto count_keys_after = [&](const char* purse, const char* token, const char* request_id) {
       stub.move(purse, 1)
           .metadata({{"idempotency-key", "1"}, {"authorization", token}, {"x-request-id", request_id}})

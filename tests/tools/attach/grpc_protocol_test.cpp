@@ -134,8 +134,9 @@ TEST_CASE("statuses are mapped as gRPC specifies, and the text of an exception i
   CHECK(result_for("200", "").status.code == code::unknown);
   CHECK(result_for("200", "0x").status.code == code::unknown);
   CHECK(result_for("200", "14").status.message == "connection 100% ");
-  CHECK(result_for("200", "13").is_message_public);
-  for (const auto* const status : {"2", "99"}) CHECK_FALSE(result_for("200", status).is_message_public);
+  CHECK(result_for("200", "9").is_message_public);
+  for (const auto* const status : {"2", "13", "15", "99"})
+    CHECK_FALSE(result_for("200", status).is_message_public);
 }
 
 TEST_CASE("a status message of any size is cut, and does not harm other calls") {
