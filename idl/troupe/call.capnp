@@ -25,7 +25,8 @@
 # Both Cap'n Proto messages use the standard stream framing (segment table, then segments). Every header starts with:
 #
 #   byte  0       kind
-#   byte  1       length of the whole header in words. A receiver skips the words that it does not know.
+#   byte  1       length of the whole header in words. A receiver skips the words that it does not know, and reads
+#                 those that are missing after byte 15 as zeros.
 #   bytes 2..3    flags: 1 has an extension, 2 admit cycle, 4 opens a stream, 8 last item, 16 headers follow,
 #                 32 background. Others are ignored.
 #   bytes 4..7    length of the text in bytes
@@ -199,6 +200,9 @@ struct Hello {
   # The largest message that the sender accepts, in bytes. 0 means 64 MiB, and any other value below 1,024 counts as
   # 1,024. The server replaces a larger response or stream item with an error, because the client would close the
   # connection.
+  frameKinds @6 :UInt8;
+  # The number of kinds of messages that the sender knows. Any value below 14 counts as 14. A message goes only to a peer
+  # that knows its kind, because an unknown one closes the connection.
 }
 
 struct Welcome {
@@ -213,6 +217,7 @@ struct Welcome {
   maxMessageSize @5 :UInt64;
   # The largest message that the server accepts, in bytes. The client fails a larger request without sending it,
   # because the server would close the connection.
+  frameKinds @6 :UInt8;
 }
 
 struct Rejection {

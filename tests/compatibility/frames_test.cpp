@@ -186,6 +186,7 @@ TEST_CASE("a recorded handshake is accepted on both sides") {
     CHECK(wire::negotiate(welcome, hello_of("web-1")));
     CHECK(std::tuple(welcome.cluster, welcome.name, welcome.from, welcome.max_message_size) ==
           std::tuple(cluster_name, "cart-1", identity_of("cart-1"), 1u << 20));
+    CHECK(std::min(hello.frame_kinds, welcome.frame_kinds) >= wire::mandatory_frame_kinds);
     const auto rejection = wire::read_welcome(recorded.frame("rejection", frame_kind::rejection));
     REQUIRE(!rejection);
     CHECK(rejection.error().code == code::permission_denied);

@@ -130,6 +130,7 @@ void connection::close_on_framing_error(const error& failure) {
 
 connection::send_result connection::send(const wire::outgoing_message& message, when_full policy) {
   if (phase_ != phase::open) return send_result::closed;
+  if (!is_known_to_peer(message)) return send_result::unsupported;
   if (congested_ && policy == when_full::reject) return send_result::full;
   if (message.frame_bytes() < min_in_place_bytes || !write_in_place(message))
     wire::append_frame(output_, message);
@@ -152,6 +153,7 @@ connection::send_result connection::send_chunked(const wire::outgoing_message& m
                                                  std::shared_ptr<const void> keepalive,
                                                  std::uint64_t message_id) {
   if (phase_ != phase::open) return send_result::closed;
+  if (!is_known_to_peer(message)) return send_result::unsupported;
   large_messages_.add(message, std::move(keepalive), message_id);
   schedule_deferred_io();
   return send_result::queued;

@@ -61,7 +61,8 @@ class connection final : public watched_fd {
   /// Establishes the transport and then starts reading. Must be called only once.
   void start() { continue_establishing(); }
 
-  enum class send_result { queued, full, closed };
+  /// `unsupported` means that the peer does not know this kind of frame, which is then not sent.
+  enum class send_result { queued, full, closed, unsupported };
   enum class when_full { reject, append };
   /// Queues a message, which is written by the next `event_loop::flush` at the latest. If the connection is
   /// congested, `when_full::reject` returns `full` and `when_full::append` queues the message anyway. Use
@@ -102,7 +103,10 @@ class connection final : public watched_fd {
   credential_state credentials() const { return transport_->credentials(); }
   /// Starts to accept chunks and large frames. Call it once the two nodes have exchanged their hello
   /// messages. Until then, an accepted connection rejects frames that are too large to be a hello.
-  void complete_handshake() { splitter_.complete_handshake(); }
+  void complete_handshake(std::uint8_t peer_frame_kinds) {
+    splitter_.complete_handshake();
+    peer_frame_kinds_ = peer_frame_kinds;
+  }
   bool is_handshake_pending() const { return splitter_.is_handshake_pending(); }
 
   /// Stops reading from the socket. The kernel's buffer then fills up, which applies backpressure to the
@@ -143,6 +147,9 @@ class connection final : public watched_fd {
   void handle_event(readiness event) override;
 
  private:
+  bool is_known_to_peer(const wire::outgoing_message& message) const {
+    return static_cast<std::uint8_t>(message.kind()) < peer_frame_kinds_;
+  }
   void continue_establishing();
   void read_some();
   void close_on_framing_error(const error& failure);
@@ -186,6 +193,7 @@ class connection final : public watched_fd {
   bool is_io_scheduled_ = false;
   bool failed_to_open_ = false;
   bool had_framing_error_ = false;
+  std::uint8_t peer_frame_kinds_ = wire::mandatory_frame_kinds;
   wire::frame_splitter splitter_;
   std::vector<wire::frame> frames_;
   wire::chunk_writer large_messages_;

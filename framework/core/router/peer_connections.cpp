@@ -264,7 +264,7 @@ void peer_connections::complete_handshake(peer& remote, const wire::message& mes
   remote.instance = welcome.from;
   remote.features = features;
   remote.max_message_size = welcome.max_message_size;
-  remote.connection->complete_handshake();
+  remote.connection->complete_handshake(welcome.frame_kinds);
   remote.dial_deadline = never;
   remote.renewal = link_renewal(remaining_validity(*remote.connection), random_.between(.9, 1));
   context_.log->debug("connected to {} at {} with features {}", welcome.name, to_string(remote.address),
@@ -315,7 +315,7 @@ result<void> peer_connections::switch_to_replacement(peer& remote, wire::frame w
   if (!is_silent && !is_outdated(*remote.connection) &&
       remote.replacement->auth_expiry() <= remote.connection->auth_expiry())
     return remote.replacement->close("the certificate has not been renewed yet"), result<void>{};
-  remote.replacement->complete_handshake();
+  remote.replacement->complete_handshake(negotiated->first.frame_kinds);
   std::set<attempt_id> attempts;
   for (const auto attempt : listener_.attempts_on(remote.id))
     if (connection_for(remote.id, attempt) == remote.connection.get()) attempts.insert(attempt);

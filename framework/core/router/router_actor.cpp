@@ -358,6 +358,7 @@ void router_actor::perform(send_attempt command) {
       return;
     case net::connection::send_result::full:
       return core_.on_send_failed(command.attempt, "the connection's send buffer is full", now, actions_);
+    case net::connection::send_result::unsupported:  // Every peer knows requests.
     case net::connection::send_result::closed:
       return core_.on_send_failed(command.attempt, "the connection has just closed", now, actions_);
   }

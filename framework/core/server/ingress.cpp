@@ -294,7 +294,7 @@ result<void> ingress::read_hello(connection_id id, inbound_connection& peer, con
   caller.address = peer.address;
   peer.session.caller = std::make_shared<const sender>(std::move(caller));
   peer.session.max_message_size = hello->max_message_size;
-  connection.complete_handshake();
+  connection.complete_handshake(hello->frame_kinds);
   connection.peer_name = hello->name;
   shared_.log->debug("accepted connection {} from {} at {} with features: {}", id, hello->name,
                      to_string(peer.address), to_string(*features));

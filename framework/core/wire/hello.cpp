@@ -1,5 +1,6 @@
 #include "wire/hello.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,7 @@ error invalid_name_error(const std::string& label, std::size_t max_bytes) {
 /// Writes a hello or a welcome, which have the same fields.
 void write_greeting(auto fields, const auto& greeting) {
   fields.setMaxMessageSize(greeting.max_message_size);
+  fields.setFrameKinds(greeting.frame_kinds);
   fields.setVersion(greeting.version);
   fill(fields.initCluster(size_of(greeting.cluster)), greeting.cluster);
   fill(fields.initName(size_of(greeting.name)), greeting.name);
@@ -54,6 +56,7 @@ result<Greeting> read_greeting(auto reader, const std::string& label) {
   constexpr std::uint64_t min_message_size = 1024;  // the lowest value of the option, which fits any error
   if (reader.getMaxMessageSize() > 0)
     parsed.max_message_size = std::max(reader.getMaxMessageSize(), min_message_size);
+  parsed.frame_kinds = std::max(reader.getFrameKinds(), mandatory_frame_kinds);
   parsed.features = {};
   for (const auto listed : reader.getFeatures())
     if (static_cast<std::uint16_t>(listed) < feature_count)

@@ -36,6 +36,7 @@ struct hello {
   std::string name;
   feature_set features = feature_set::all();
   std::uint64_t max_message_size = frame_limits{}.max_message_size;  // The sender's limit in bytes.
+  std::uint8_t frame_kinds = known_frame_kinds;
 };
 
 struct welcome {
@@ -45,6 +46,7 @@ struct welcome {
   feature_set features = feature_set::all();
   std::string cluster;
   std::uint64_t max_message_size = frame_limits{}.max_message_size;  // The server's limit in bytes.
+  std::uint8_t frame_kinds = known_frame_kinds;
 };
 
 struct rejection {

@@ -60,13 +60,6 @@ void write_frame(std::byte* output, const outgoing_message& message) {
   }
 }
 
-std::size_t header_size_of(frame_kind kind) {
-  if (kind == frame_kind::request) return sizeof(request_header);
-  if (kind == frame_kind::reply || kind == frame_kind::load_response) return sizeof(reply_header);
-  if (kind == frame_kind::load_query) return sizeof(load_query_header);
-  return kind == frame_kind::credit ? sizeof(credit_header) : sizeof(common_header);
-}
-
 }  // namespace
 
 // --- Sending -------------------------------------------------------------------------------------------
@@ -123,7 +116,7 @@ std::optional<attempt_id> peek_attempt(std::span<const capnp::word> received) {
 message::message(frame received, const frame_limits& limits)
     : frame_(std::move(received)), common_(peek_header(frame_.words)) {
   const auto text_end = common_.words + words_for(common_.text_bytes);
-  KJ_REQUIRE(common_.words * word_bytes >= header_size_of(common_.kind) && text_end <= frame_.words.size(),
+  KJ_REQUIRE(common_.words * word_bytes >= sizeof common_ && text_end <= frame_.words.size(),
              "the header is too short, or does not fit into the frame");
   auto rest = frame_.words.subspan(text_end);
   const int depth = limits.max_nesting_depth;

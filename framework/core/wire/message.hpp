@@ -58,7 +58,12 @@ enum class frame_kind : std::uint8_t {
   unknown,  // A kind that this release does not support.
 };
 
-/// The start of every header, and the whole header of most kinds of frames.
+/// The number of kinds that every peer knows. A later kind goes only to a peer whose handshake announces it.
+inline constexpr std::uint8_t mandatory_frame_kinds = 14;
+inline constexpr auto known_frame_kinds = static_cast<std::uint8_t>(frame_kind::unknown);
+
+/// The start of every header, and the whole header of most kinds of frames. The default of each field that
+/// follows it must be 0.
 struct common_header {
   static constexpr std::uint16_t has_extension = 1, admit_cycle = 2, opens_stream = 4, is_last_item = 8,
                                  headers_follow = 16, is_background = 32;
@@ -125,6 +130,7 @@ class outgoing_message {
     std::memcpy(header_.data(), &header, sizeof header);
   }
 
+  frame_kind kind() const { return static_cast<frame_kind>(header_.front()); }
   /// The size that `frame_limits::max_message_size` limits. It excludes the frame header.
   std::size_t words() const { return words_; }
   std::size_t frame_bytes() const { return header_bytes + words_ * sizeof(capnp::word); }
@@ -194,11 +200,15 @@ class message : public detail::pool_allocated {
 
   frame_kind kind() const { return common_.kind; }
   const common_header& common() const { return common_; }
+  /// The fields that an earlier release has not sent are 0.
   /// REQUIRES: `Header` is the header of this kind of frame.
   template <class Header>
   Header header() const {
     Header fields;
-    std::memcpy(static_cast<void*>(&fields), frame_.words.data(), sizeof fields);
+    if (const auto sent = common_.words * sizeof(capnp::word); sent < sizeof fields) [[unlikely]]
+      std::memcpy(static_cast<void*>(&fields), frame_.words.data(), sent);
+    else
+      std::memcpy(static_cast<void*>(&fields), frame_.words.data(), sizeof fields);
     return fields;
   }
   std::string_view text() const {

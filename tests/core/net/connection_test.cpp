@@ -25,6 +25,20 @@ TEST_CASE("frames of all sizes arrive intact and in order despite partial writes
   CHECK(fixture.on_loop([&] { return pair.a->sent_bytes() == pair.b->received_bytes(); }));
 }
 
+TEST_CASE("a new kind of frame goes only to a peer that has announced it") {
+  loop_fixture fixture;
+  connection_pair pair(fixture);
+  const wire::outgoing_message message(wire::common_header{wire::frame_kind{wire::known_frame_kinds}});
+  fixture.on_loop([&] {
+    CHECK(pair.a->send(message, connection::when_full::append) == connection::send_result::unsupported);
+    CHECK(pair.a->send_chunked(message, nullptr, 1) == connection::send_result::unsupported);
+    CHECK(pair.a->queued_bytes() == 0);
+    pair.a->complete_handshake(wire::known_frame_kinds + 1);
+    CHECK(pair.a->send(message, connection::when_full::append) == connection::send_result::queued);
+  });
+  CHECK(fixture.eventually([&] { return pair.b_events.received.size() == 1; }));
+}
+
 TEST_CASE("frames that are written in place arrive intact and in order if the reader is slow") {
   loop_fixture fixture;
   connection_pair pair(fixture);

@@ -134,7 +134,7 @@ struct connection_pair {
     b = factory.adopt(std::move(fd_b), {}, b_events);
     io.on_loop([&] {
       for (auto* conn : {a.get(), b.get()}) {
-        conn->complete_handshake();
+        conn->complete_handshake(wire::known_frame_kinds);
         conn->start();
       }
     });

@@ -102,6 +102,7 @@ TEST_CASE("a frame that a client must not send closes its connection") {
   SUBCASE("the frame is a pong") { fixture.send(client, encode(wire::pong{1})); }
   SUBCASE("the frame is a go-away notice") { fixture.send(client, encode(wire::go_away{"why"})); }
   SUBCASE("the frame is of an unknown kind") {
+    fixture.io.on_loop([&] { client.connection->complete_handshake(wire::known_frame_kinds + 1); });
     fixture.send(client, wire::outgoing_message(wire::common_header{}));
   }
   SUBCASE("the frame is a second hello") { fixture.send(client, handshake_frame(valid_hello())); }

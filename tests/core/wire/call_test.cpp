@@ -254,6 +254,20 @@ TEST_CASE("out-of-range values in a received request are brought into range") {
   CHECK(head->params.isNull());
 }
 
+TEST_CASE("the fields that a shorter header lacks read as zeros") {
+  struct {
+    common_header common{.kind = frame_kind::request, .id = 7};
+    std::uint64_t call = 8;
+  } const older;
+  const auto request = round_trip(outgoing_message(older, "this text follows the header"));
+  const auto head = read_request(*request).value();
+  CHECK((head.attempt.attempt.value == 7 && head.attempt.call.value == 8));
+  CHECK(head.service_key == 0);
+  CHECK(head.chain == "this text follows the header");
+  const auto reply = round_trip(outgoing_message(common_header{.kind = frame_kind::reply, .id = 7}));
+  CHECK(read_reply(*reply).value().load.workers == 0);
+}
+
 // --- Replies -------------------------------------------------------------------------------------------
 
 TEST_CASE("the results and the load report of a reply survive a round trip") {
