@@ -25,6 +25,31 @@ bool has_empty_structs(const auto& parsed) {
 
 }  // namespace
 
+TEST_CASE("an actor row keeps the fields of a later release when it is written again") {
+  capnp::MallocMessageBuilder message;
+  auto newer = message.initRoot<capnp::AnyPointer>().initAsAnyStruct(32, 32);
+  newer.getDataSection().back() = 7;
+  newer.getPointerSection()[31].setAs<capnp::Text>("later");
+  newer.as<stored::Actor>().setTerm(1);
+  newer.as<stored::Actor>().initSweeps(1);
+  auto record =
+      virtual_actors::actor_record::parse(virtual_actors::flat_struct(newer.asReader()).bytes()).value();
+  record.term = 2;
+  record.sweeps.clear();
+
+  const auto written = virtual_actors::parse_struct(record.serialize()).value();
+  auto root = written.get().getAs<capnp::AnyStruct>();
+  CHECK(root.getDataSection().back() == 7);
+  CHECK(root.getPointerSection()[31].getAs<capnp::Text>() == "later");
+  CHECK(root.as<stored::Actor>().getTerm() == 2);
+  CHECK(root.as<stored::Actor>().getSweeps().size() == 0);
+}
+
+TEST_CASE("an entry of a kind that a later release has added is not damaged") {
+  CHECK(virtual_actors::check_entry({.service = "s", .key = "ann", .name = "z1", .bytes = "?"}));
+  CHECK(!virtual_actors::check_entry({.service = "s", .key = "ann", .name = "r1", .bytes = "?"}));
+}
+
 TEST_CASE("a tiny actor row whose list claims a million elements is corrupt") {
   const capnp::uint calls = 1, logs = 2, suspects = 3, sweeps = 4;
   for (const auto field : {calls, logs, suspects, sweeps}) {

@@ -10,7 +10,7 @@ namespace troupe::virtual_actors {
 
 task<result<bool>> receiver_directory::shares_store(std::string service) {
   if (service == runtime_.service || services_[service].shares_store) co_return true;
-  const storage::scan_range heartbeats{.service = service + "/heartbeat", .limit = 1};
+  const storage::scan_range heartbeats{.service = service + std::string(heartbeat_suffix), .limit = 1};
   const auto rows = co_await runtime_.scan(heartbeats, store_user::call);
   if (!rows) co_return rows.error();
   co_return services_[service].shares_store = !rows->empty();

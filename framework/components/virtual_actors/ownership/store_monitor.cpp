@@ -131,7 +131,6 @@ task<> store_monitor::read_watched_heartbeats() {
 }
 
 task<> store_monitor::check_cluster_claim() {
-  constexpr const char* claim_service = "troupe/cluster";
   storage::row query{claim_service};
   const auto stored_row = co_await runtime_.load(query);
   if (!stored_row) co_return;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <capnp/dynamic.h>
+
 #include "virtual_actors/records/stored_row.hpp"
 #include "wire/text.hpp"
 
@@ -56,11 +58,27 @@ void write_sweep(stored::Actor::Sweep::Builder target, const collection_sweep& s
   target.setHasGarbage(sweep.has_garbage);
 }
 
+bool has_unknown_fields(capnp::AnyStruct::Reader root) {
+  return root.getDataSection().size() / sizeof(capnp::word) + root.getPointerSection().size() >
+         capnp::sizeInWords<stored::Actor>();
+}
+
+/// Returns a root that has only those fields of `newer_form` that this release does not know.
+stored::Actor::Builder init_root(capnp::MessageBuilder& message, const flat_struct& newer_form) {
+  if (!newer_form) return message.initRoot<stored::Actor>();
+  message.setRoot(newer_form.get());
+  auto root = message.getRoot<stored::Actor>();
+  auto fields = capnp::toDynamic(root);
+  for (const auto field : fields.getSchema().getFields()) fields.clear(field);
+  return root;
+}
+
 }  // namespace
 
 result<actor_record> actor_record::parse(std::string_view bytes) {
   return read_stored_row<stored::Actor>(bytes, [](stored::Actor::Reader root) {
     actor_record record;
+    if (has_unknown_fields(root)) record.newer_form = flat_struct(root);
     record.state = flat_struct::copy_of(root.getState());
     record.state_version = root.getStateVersion();
     record.term = root.getTerm();
@@ -83,31 +101,32 @@ result<actor_record> actor_record::parse(std::string_view bytes) {
 }
 
 std::string actor_record::serialize() const {
-  return serialize_struct<stored::Actor>(memory_bytes(), [this](stored::Actor::Builder root) {
-    root.getState().set(state.get());
-    root.setStateVersion(state_version);
-    root.setTerm(term);
-    root.setSavedAt(saved_at);
-    root.setExpiresAt(expires_at);
-    root.setCleanupAt(cleanup_at);
-    root.setCallEntriesUntil(call_entries_until);
-    root.setLastMessageNumber(last_message_number);
-    root.setHeldSenders(held_senders);
-    root.setMayHaveEntries(may_have_entries);
-    root.setIsPurging(is_purging);
-    if (!calls.empty()) root.initCalls(count_of(calls));
-    for (capnp::uint i = 0; i < calls.size(); ++i) calls[i]->write(root.getCalls()[i]);
-    if (!logs.empty()) root.initLogs(count_of(logs));
-    for (capnp::uint i = 0; i < logs.size(); ++i) write_log(root.getLogs()[i], logs[i]);
-    if (!sweeps.empty()) root.initSweeps(count_of(sweeps));
-    for (capnp::uint i = 0; i < sweeps.size(); ++i) write_sweep(root.getSweeps()[i], sweeps[i]);
-    if (!suspects.empty()) root.initSuspects(count_of(suspects));
-    for (capnp::uint i = 0; i < suspects.size(); ++i) write_suspect(root.getSuspects()[i], suspects[i]);
-  });
+  capnp::MallocMessageBuilder message(static_cast<capnp::uint>(memory_bytes() / sizeof(capnp::word) + 32));
+  auto root = init_root(message, newer_form);
+  root.getState().set(state.get());
+  root.setStateVersion(state_version);
+  root.setTerm(term);
+  root.setSavedAt(saved_at);
+  root.setExpiresAt(expires_at);
+  root.setCleanupAt(cleanup_at);
+  root.setCallEntriesUntil(call_entries_until);
+  root.setLastMessageNumber(last_message_number);
+  root.setHeldSenders(held_senders);
+  root.setMayHaveEntries(may_have_entries);
+  root.setIsPurging(is_purging);
+  if (!calls.empty()) root.initCalls(count_of(calls));
+  for (capnp::uint i = 0; i < calls.size(); ++i) calls[i]->write(root.getCalls()[i]);
+  if (!logs.empty()) root.initLogs(count_of(logs));
+  for (capnp::uint i = 0; i < logs.size(); ++i) write_log(root.getLogs()[i], logs[i]);
+  if (!sweeps.empty()) root.initSweeps(count_of(sweeps));
+  for (capnp::uint i = 0; i < sweeps.size(); ++i) write_sweep(root.getSweeps()[i], sweeps[i]);
+  if (!suspects.empty()) root.initSuspects(count_of(suspects));
+  for (capnp::uint i = 0; i < suspects.size(); ++i) write_suspect(root.getSuspects()[i], suspects[i]);
+  return std::string(flat_struct(root.asReader()).bytes());
 }
 
 std::size_t actor_record::memory_bytes() const {
-  auto bytes = state.bytes().size() + suspects.size() * sizeof(suspect);
+  auto bytes = state.bytes().size() + newer_form.bytes().size() + suspects.size() * sizeof(suspect);
   for (const auto& call : calls) bytes += call->bytes();
   for (const auto& log : logs) bytes += sizeof(log) + log.segments.size() * sizeof(log_index::segment);
   return bytes;

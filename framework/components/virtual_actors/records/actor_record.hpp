@@ -65,6 +65,7 @@ struct actor_record {
   std::vector<log_index> logs;
   std::vector<collection_sweep> sweeps;
   std::vector<suspect> suspects;
+  flat_struct newer_form;  // the stored record, if it has fields of a later release, which are written back
 };
 
 /// Returns the earlier of two times, where 0 means never.

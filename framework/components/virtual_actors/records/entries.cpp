@@ -37,7 +37,7 @@ result<void> check_entry(const storage::entry& stored) {
     case entry_kind::cleanup:
       return {};
   }
-  return corrupt("its name is of an unknown kind");
+  return {};  // A later release has added this kind.
 }
 
 }  // namespace troupe::virtual_actors

@@ -22,6 +22,8 @@ namespace {
 // it.
 constexpr duration max_batching_delay = 1ms;
 constexpr duration lock_retry_interval = 20ms;
+// A connection uses the store only within this time after it has read the schema version.
+constexpr duration version_check_interval = 1s;
 // A save that costs more, or a load or read that returns more, goes to a lane for large requests.
 constexpr std::uint32_t max_small_bytes = 64 << 10;
 
@@ -65,6 +67,17 @@ struct worker {
   std::condition_variable wakeup;
   bool is_idle = false;
   bool has_failed = false;  // whether its last batch failed
+  time_point version_checked_at = current_time();
+
+  /// Fails if the connection is gone, or if another release has taken the store over.
+  result<void> check_usable() {
+    if (!connection) return error{code::unavailable, "the store is closed"};
+    const auto now = current_time();
+    if (now - version_checked_at < version_check_interval) return {};
+    auto status = connection->check_version();
+    if (status) version_checked_at = now;
+    return status;
+  }
 };
 
 /// A queue of requests of one kind, and the workers that serve it. The store's mutex guards all lanes and
@@ -163,9 +176,9 @@ class request_lane final : public lane {
   std::vector<std::size_t> complete(worker& runner, typename queue::batch& batch) const {
     std::vector<std::size_t> put_off;
     if (batch.requests.empty()) return put_off;
-    batch_result<Response> responses = error{code::unavailable, "the store is closed"};
-    if (runner.connection)
-      responses = execute(*runner.connection, batch.requests, options_.max_response_bytes);
+    const auto usable = runner.check_usable();
+    auto responses = usable ? execute(*runner.connection, batch.requests, options_.max_response_bytes)
+                            : batch_result<Response>(usable.error());
     runner.has_failed = !responses;
     if (!responses) fail_all(std::exchange(batch.waiters, {}), responses.error());
     for (std::size_t i = 0; responses && i < responses->size(); ++i) {
@@ -346,7 +359,7 @@ result<void> check_schema(std::int64_t version, const std::string& store_name) {
   return error{code::failed_precondition, store_name + " has schema version " + std::to_string(version) +
                                               ", but this release supports version " +
                                               std::to_string(schema_version) +
-                                              "; use the release that created the tables"};
+                                              "; use a release that supports it"};
 }
 
 result<std::shared_ptr<store>> with_group_commit(

@@ -21,7 +21,8 @@
 
 namespace troupe::storage {
 
-/// The version of the tables that this release reads and writes.
+/// The format level of the store: of its tables, and of all that Troupe writes into them. RELEASING.md says
+/// when it must rise.
 inline constexpr std::int64_t schema_version = 4;
 /// Fails with `failed_precondition` unless `version` is `schema_version`.
 result<void> check_schema(std::int64_t version, const std::string& store_name);
@@ -53,6 +54,8 @@ class database {
  public:
   virtual ~database() = default;
 
+  /// Reads the store's schema version, and returns what `check_schema` makes of it.
+  virtual result<void> check_version() = 0;
   /// Puts off a query if it would return more than `max_bytes` of `row::bytes`.
   virtual batch_result<row> load(std::span<const row> queries, std::uint32_t max_bytes) = 0;
   /// Puts off an update if another transaction has locked its row or one of its entries. Nothing of that

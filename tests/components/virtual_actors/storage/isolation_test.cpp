@@ -45,6 +45,7 @@ class gated_database final : public database {
  public:
   explicit gated_database(batch_gate& gate) : gate_(gate) {}
 
+  result<void> check_version() override { return {}; }
   batch_result<row> load(std::span<const row> queries, std::uint32_t max_bytes) override {
     std::vector<std::optional<row>> rows;
     for (const auto& query : queries) rows.push_back(fetch<row>(query.key, max_bytes));

@@ -370,6 +370,8 @@ TEST_CASE("PostgreSQL survives a crash and a failover" * doctest::test_suite("po
   CHECK(save(*value_or_fail(open(standby.uri())), {"s", "ann", 4}) == save_result::ok);
   standby.execute("UPDATE troupe_schema SET version = version + 1");
   CHECK(open(standby.uri()).error().code == code::failed_precondition);
+  std::this_thread::sleep_for(1s);  // An open store notices it within this time.
+  CHECK(fails_with(start_operation(*backend, &store::save, {{"s", "ann", 5}, 4}).get(), "schema version 5"));
 }
 
 TEST_CASE("a PostgreSQL save that meets a locked row or entry writes nothing until the lock is released" *

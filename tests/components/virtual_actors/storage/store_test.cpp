@@ -1,6 +1,7 @@
 // Tests the behavior that is specific to SQLite, and the parsing of locations.
 #include <atomic>
 #include <fstream>
+#include <thread>
 
 #include <sqlite3.h>
 
@@ -58,6 +59,20 @@ TEST_CASE("SQLite keeps its data when it is reopened, and rejects another schema
   CHECK(rejection.code == code::failed_precondition);
   CHECK(rejection.message.find("has schema version 1, but this release supports version 4") !=
         std::string::npos);
+}
+
+TEST_CASE("an open store stops reading and writing once its schema version has risen") {
+  const scratch_directory directory;
+  const std::string file = directory.path() / "store.db";
+  const auto backend = value_or_fail(open(file));
+  CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
+  sqlite3* raw = nullptr;
+  sqlite3_open(file.c_str(), &raw);
+  sqlite3_exec(raw, "UPDATE troupe_schema SET version = 5", nullptr, nullptr, nullptr);
+  sqlite3_close(raw);
+  std::this_thread::sleep_for(1s);  // A database runs in real time.
+  CHECK(fails_with(start_operation(*backend, &store::save, {{"s", "ann", 2}, 1}).get(), "schema version 5"));
+  CHECK(fails_with(start_operation(*backend, &store::load, {"s", "ann"}).get(), "schema version 5"));
 }
 
 TEST_CASE("SQLite syncs each commit before acknowledging it, unless durability is relaxed") {

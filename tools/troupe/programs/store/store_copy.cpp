@@ -133,11 +133,12 @@ std::uint64_t copy_rows(storage::database& source, storage::database& target, co
     range.after = {page.back().service, page.back().key};
     std::vector<storage::row_update> insertions;
     for (auto& row : page) {
-      if (row.service == virtual_actors::schema_service) insertions.push_back({row});
-      if (virtual_actors::is_internal_service(row.service)) continue;
-      damaged += !virtual_actors::actor_record::parse(row.bytes);
-      ++totals.rows;
-      totals.bytes += row.bytes.size();
+      if (virtual_actors::is_transient_service(row.service)) continue;
+      if (!virtual_actors::is_internal_service(row.service)) {
+        damaged += !virtual_actors::actor_record::parse(row.bytes);
+        ++totals.rows;
+        totals.bytes += row.bytes.size();
+      }
       insertions.push_back({std::move(row)});
     }
     if (!insertions.empty()) save_all(target, insertions);

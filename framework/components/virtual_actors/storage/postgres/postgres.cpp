@@ -138,10 +138,7 @@ class postgres_database final : public database {
     if (!exists) return exists.error();
     bool is_complete = false;
     if (exists->number(0, 0) != 0) {
-      const auto stored = connection_.read("SELECT max(version) FROM troupe_schema");
-      if (!stored) return stored.error();
-      const auto version = static_cast<std::int64_t>(stored->number(0, 0));
-      if (auto status = check_schema(version, "the PostgreSQL store"); !status) return status;
+      if (auto status = check_version(); !status) return status;
       is_complete = exists->number(0, 1) != 0;
     } else if (on_missing == if_missing::fail) {
       return error{code::not_found,
@@ -150,6 +147,12 @@ class postgres_database final : public database {
     if (on_missing == if_missing::fail) return {};
     // Even if there is nothing to create, `write` rejects a server that is not durable.
     return execute(is_complete ? "SELECT" : postgres_setup().c_str());
+  }
+
+  result<void> check_version() override {
+    const auto stored = connection_.read("SELECT max(version) FROM troupe_schema");
+    if (!stored) return stored.error();
+    return check_schema(static_cast<std::int64_t>(stored->number(0, 0)), "the PostgreSQL store");
   }
 
   batch_result<row> load(std::span<const row> queries, std::uint32_t max_bytes) override {

@@ -28,6 +28,7 @@ constexpr const char* sqlite_tables = R"(
   CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 4 AS version;
   COMMIT)";
 
+constexpr const char* sqlite_schema_version = "SELECT version FROM troupe_schema";
 constexpr const char* sqlite_version = R"(
   SELECT version FROM troupe_rows WHERE service = CAST(?1 AS TEXT) AND key = ?2)";
 constexpr const char* sqlite_load = R"(
@@ -154,11 +155,11 @@ class sqlite_database final : public database {
     if (!execute("PRAGMA journal_size_limit = 67108864")) return roll_back_with_error();
     if (on_missing == if_missing::create && location.options.uses_write_ahead_log && !use_write_ahead_log())
       return roll_back_with_error();
-    if (on_missing == if_missing::create && version() == 0 && !execute(sqlite_tables))
+    if (on_missing == if_missing::create && !has_tables() && !execute(sqlite_tables))
       return roll_back_with_error();
-    if (version() == 0)
+    if (!has_tables())
       return error{code::not_found, name_ + " does not contain Troupe's tables; check the path"};
-    if (auto status = check_schema(version(), name_); !status) return status;
+    if (auto status = check_version(); !status) return status;
     // A process may have died between writing a commit and syncing it. A checkpoint syncs it before it is
     // read.
     if (on_missing == if_missing::create) execute("PRAGMA wal_checkpoint(PASSIVE)");
@@ -167,6 +168,11 @@ class sqlite_database final : public database {
       if (const auto inode = inode_of(log_path)) log_files_.emplace_back(log_path, *inode);
     }
     return {};
+  }
+
+  result<void> check_version() override {
+    const auto stored = select_number(sqlite_schema_version);
+    return stored ? check_schema(static_cast<std::int64_t>(*stored), name_) : roll_back_with_error();
   }
 
   batch_result<row> load(std::span<const row> queries, std::uint32_t max_bytes) override {
@@ -366,9 +372,7 @@ class sqlite_database final : public database {
     return last_error;
   }
 
-  std::int64_t version() {
-    return static_cast<std::int64_t>(select_number("SELECT version FROM troupe_schema").value_or(0));
-  }
+  bool has_tables() { return select_number(sqlite_schema_version).value_or(0) != 0; }
 
   bool use_write_ahead_log() {
     // If several processes switch to WAL mode at once, SQLite returns SQLITE_BUSY without calling the busy
