@@ -5,7 +5,7 @@ troupe_add_test(simulation
     policy_replication_test.cpp
     routing_test.cpp
   LINKS troupe_simulator troupe_router_calls troupe_membership_swim
-  LABEL long OPTIMIZED SECONDS 180)
+  LABEL simulation OPTIMIZED SECONDS 180)
 
 # Tests of the simulator itself: its queues must match queueing theory, its baseline policies must match their papers,
 # and its invariant checker must detect violations.
@@ -28,7 +28,7 @@ troupe_add_test(overload
     overload_test.cpp
     random_workload.cpp
   LINKS troupe_simulator
-  LABEL long OPTIMIZED SECONDS 600)
+  LABEL simulation OPTIMIZED SECONDS 600)
 
 # Overload control in graphs of services, with real nodes in virtual time.
 troupe_add_test(call_graph
@@ -39,9 +39,28 @@ troupe_add_test(call_graph
   LABEL long SECONDS 900)
 troupe_add_idl(troupe_test_call_graph call_graph.capnp)
 
-# The simulator's command line, which `tools/dev/bench sim` runs.
-add_test(NAME sim_balance COMMAND troupe_sim balance control --quick)
-add_test(NAME sim_membership COMMAND troupe_sim membership --schedules 1)
-foreach(name sim_balance sim_membership)
-  troupe_configure_test(${name} LABEL long NEEDS troupe_sim)
+# Each scenario is a test of its thresholds. The quick ones use all seeds, and the others only the first.
+set(quick_scenarios
+  cold_start control criticality dead_method first_responses frozen goodput greedy hot_key metastability proxies
+  rolling_restart rollout sinkhole sparse stalled starvation warm_up zones
+  crash isolated leave pauses restart ten_of_1000 unreliable_network)
+foreach(kind balance membership)
+  file(GLOB files CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/tools/dev/simulator/scenarios/${kind}/*.toml")
+  list(FILTER files EXCLUDE REGEX "/key_rotation.toml$")  # It only names the test that covers it.
+  foreach(file IN LISTS files)
+    cmake_path(GET file STEM name)
+    if(name IN_LIST quick_scenarios)
+      add_test(NAME scenario_${name} COMMAND troupe_sim ${kind} ${name} --check --threads 1)
+      troupe_configure_test(scenario_${name} LABEL simulation SECONDS 120 NEEDS troupe_sim)
+    else()
+      add_test(NAME scenario_${name} COMMAND troupe_sim ${kind} ${name} --check --threads 1 --seeds 1)
+      troupe_configure_test(scenario_${name} LABEL long SECONDS 1800 NEEDS troupe_sim)
+    endif()
+    set_tests_properties(scenario_${name} PROPERTIES PROCESSORS 2)
+  endforeach()
+endforeach()
+
+foreach(name missed_threshold schedules_of_commit)
+  add_test(NAME sim_${name} COMMAND sh "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.sh")
+  troupe_configure_test(sim_${name} LABEL simulation SECONDS 180 NEEDS troupe_sim)
 endforeach()

@@ -1,7 +1,7 @@
 # The functions that add tests. Every test has one of these labels, which .github/CONTRIBUTING.md describes. A test in
 # tests/core or tests/components also has the label `core` or the name of its component. The target <label>_tests builds
 # the test programs of a label.
-foreach(label unit slow loops cluster extended docs style budget long package reported)
+foreach(label unit slow loops cluster extended docs style budget simulation long package reported)
   add_custom_target(${label}_tests)
 endforeach()
 

@@ -1,7 +1,9 @@
 // The development tool `troupe_sim`, which `tools/dev/bench sim` builds and runs. Each subcommand runs
-// simulations in virtual time and prints the results as a table or as JSON.
+// simulations in virtual time and prints the results as a table or as JSON. It exits with 1 if a threshold
+// is missed or an invariant is violated.
 #include <cstdio>
 #include <memory>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -29,6 +31,7 @@ struct sim_args {
   std::uint64_t seed = 0;
   unsigned threads = 2;
   bool quick = false;
+  bool check = false;
   bool table = false;
   std::string format = "table";
   std::string chart_dir;
@@ -89,9 +92,22 @@ void print_results(const Results& results, const Options& options, const sim_arg
   if (args.format == "json" && args.table) std::fputs(format_comparison(results).c_str(), stderr);
 }
 
+/// Throws if a threshold is missed. With --check, each one must also have been measured.
+void require_thresholds(std::vector<threshold_result> checks, const sim_args& args) {
+  using state = enum threshold_result::state;
+  if (args.check && checks.empty())
+    throw std::runtime_error("the scenario has no threshold to check; add one");
+  std::erase_if(checks, [&](const auto& check) {
+    return check.state == state::met || (check.state == state::unknown && !args.check);
+  });
+  if (checks.empty()) return;
+  throw std::runtime_error("these thresholds are not met:\n" + format_thresholds(checks));
+}
+
 comparison_options make_comparison_options(const sim_args& args) {
   comparison_options options;
   options.policies = args.columns;
+  options.runs_only_for_thresholds = args.check;
   options.settings = parse_setting_args(args.settings, read_setting);
   options.threads = args.threads;
   options.duration_scale = args.quick ? quick_duration_factor : 1;
@@ -100,11 +116,12 @@ comparison_options make_comparison_options(const sim_args& args) {
 }
 
 void run_balance_command(const sim_args& args) {
-  auto cells = load_scenarios("balance", args.scenarios, read_scenario);
+  const auto cells = load_scenarios("balance", args.scenarios, read_scenario);
   const auto options = make_comparison_options(args);
-  const auto results = value_or_throw(run_comparison(std::move(cells), options));
+  const auto results = value_or_throw(run_comparison(cells, options));
   write_requested_charts(results, args);
   print_results(results, options, args);
+  require_thresholds(evaluate_thresholds(results), args);
 }
 
 void run_random_schedules(const sim_args& args) {
@@ -142,6 +159,7 @@ void run_membership_command(const sim_args& args) {
   print_results(results, options, args);
   if (const auto violation_text = describe_first_violation(results); !violation_text.empty())
     throw std::runtime_error(violation_text);
+  require_thresholds(evaluate_thresholds(results), args);
 }
 
 void add_common_options(CLI::App* command, const std::shared_ptr<sim_args>& args) {
@@ -159,6 +177,8 @@ void add_common_options(CLI::App* command, const std::shared_ptr<sim_args>& args
   command->add_option("--threads", args->threads, "number of simulations to run in parallel")
       ->check(CLI::Range(1, 2))
       ->capture_default_str();
+  command->add_flag("--check", args->check,
+                    "run only what the thresholds refer to, and fail if one of them cannot be measured");
   command->add_flag("--table", args->table, "with JSON output, also print the table to stderr");
   command->add_option("-o,--output", args->format, "output format: table or json")
       ->check(CLI::IsMember({"table", "json"}));
@@ -240,7 +260,10 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& failure) {
     return app.exit(failure) == 0 ? 0 : 2;
   } catch (const std::exception& failure) {
-    std::fprintf(stderr, "troupe_sim: %s\n", failure.what());
+    std::fflush(stdout);
+    std::fprintf(stderr, "troupe_sim: %s\nTo replay this run: tools/dev/bench sim", failure.what());
+    for (const auto* const argument : std::span(argv + 1, argv + argc)) std::fprintf(stderr, " %s", argument);
+    std::fputc('\n', stderr);
     return 1;
   }
 }

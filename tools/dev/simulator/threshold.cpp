@@ -32,6 +32,13 @@ const char* name_of(enum threshold_result::state state) {
   return "unknown";
 }
 
+std::string format_thresholds(const std::vector<threshold_result>& results) {
+  std::string text;
+  for (const auto& check : results)
+    text += std::string("  ") + name_of(check.state) + ": " + check.text + "\n";
+  return text;
+}
+
 threshold_result evaluate_threshold(const threshold& spec, const metric_lookup& lookup) {
   const auto value = lookup(spec.subject, spec.metric, {});
   const auto baseline_value =

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace troupe {
 class section;
@@ -43,6 +44,9 @@ struct threshold_result {
 using metric_lookup = std::function<std::optional<double>(
     const std::string& subject, const std::string& metric, const std::string& cell)>;
 threshold_result evaluate_threshold(const threshold& spec, const metric_lookup& lookup);
+
+/// Returns one indented line for each result.
+std::string format_thresholds(const std::vector<threshold_result>& results);
 
 /// Returns "met", "missed" or "unknown".
 const char* name_of(enum threshold_result::state state);

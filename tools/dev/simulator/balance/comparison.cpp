@@ -24,6 +24,19 @@ bool is_published(const std::string& name) {
          name.starts_with("prequal");
 }
 
+/// Returns true if a threshold in the scenario file of `variant` refers to `policy` in that variant.
+bool is_needed(const std::vector<scenario>& cells, const scenario& variant, const std::string& policy) {
+  for (const auto& cell : cells)
+    for (const auto& limit : cell.thresholds) {
+      if (&cell == &variant && limit.subject == policy) return true;
+      const auto& baseline_cell = limit.cell.empty() ? cell.cell : limit.cell;
+      if (cell.file != variant.file || baseline_cell != variant.cell) continue;
+      if (limit.baseline == policy || (limit.baseline == "best_published" && is_published(policy)))
+        return true;
+    }
+  return false;
+}
+
 void scale_duration(scenario& config, double factor) {
   if (factor >= 1 || !config.incidents.empty() || !config.windows.empty()) return;
   config.run_duration = from_seconds(to_seconds(config.run_duration) * factor);
@@ -108,16 +121,17 @@ std::optional<double> cell_result::metric(const std::string& policy_name, const 
   return best;
 }
 
-result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells,
+result<std::vector<cell_result>> run_comparison(const std::vector<scenario>& cells,
                                                 const comparison_options& options) {
   auto names = policy_names();
   names.emplace_back("troupe");
   std::vector<cell_result> results;
-  for (auto& config : cells) {
-    scale_duration(config, options.duration_scale);
-    cell_result cell{std::move(config), {}};
+  for (const auto& config : cells) {
+    cell_result cell{config, {}};
+    scale_duration(cell.config, options.duration_scale);
     for (const auto& name : options.policies.empty() ? names : options.policies)
-      cell.policy_results.push_back({.policy = name, .skip_reason = skip_reason({name}, cell.config)});
+      if (!options.runs_only_for_thresholds || is_needed(cells, config, name))
+        cell.policy_results.push_back({.policy = name, .skip_reason = skip_reason({name}, cell.config)});
     results.push_back(std::move(cell));
   }
   comparison_runner runner(results, options);

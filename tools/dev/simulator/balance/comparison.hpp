@@ -16,7 +16,8 @@
 namespace troupe::simulator {
 
 struct comparison_options {
-  std::vector<std::string> policies;  // if empty, `policy_names()` plus "troupe"
+  std::vector<std::string> policies;      // if empty, `policy_names()` plus "troupe"
+  bool runs_only_for_thresholds = false;  // skips the policies that no threshold of the scenario refers to
   std::vector<std::uint64_t> seeds{1, 2, 3, 4, 5};
   /// Fraction of each scenario's duration to simulate, in (0, 1]. Ignored for scenarios that schedule faults
   /// or metrics windows at fixed times.
@@ -49,9 +50,11 @@ struct cell_result {
 threshold_result evaluate_threshold(const std::vector<const cell_result*>& file_cells,
                                     const cell_result& cell, const threshold& limit);
 
+std::vector<threshold_result> evaluate_thresholds(const std::vector<cell_result>& results);
+
 /// Runs the selected policies on each scenario variant in `cells`. Returns `invalid_argument` if a policy
 /// name is unknown.
-result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells,
+result<std::vector<cell_result>> run_comparison(const std::vector<scenario>& cells,
                                                 const comparison_options& options);
 
 /// Formats the results and thresholds as human-readable tables, with three significant digits.

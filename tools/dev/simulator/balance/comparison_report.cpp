@@ -31,15 +31,14 @@ std::vector<std::string> policy_columns(const std::vector<const cell_result*>& c
   return names;
 }
 
-std::string format_thresholds(const std::vector<const cell_result*>& cells) {
-  std::string text;
+std::vector<threshold_result> evaluate_file(const std::vector<const cell_result*>& cells) {
+  std::vector<threshold_result> checks;
   for (const auto* cell : cells)
     for (const auto& limit : cell->config.thresholds) {
-      const auto evaluation = evaluate_threshold(cells, *cell, limit);
-      text += std::string("  ") + name_of(evaluation.state) + ": " +
-              (cell->config.cell.empty() ? "" : cell->config.cell + ": ") + evaluation.text + "\n";
+      auto& check = checks.emplace_back(evaluate_threshold(cells, *cell, limit));
+      if (!cell->config.cell.empty()) check.text.insert(0, cell->config.cell + ": ");
     }
-  return text;
+  return checks;
 }
 
 curve metric_curve(const std::vector<const cell_result*>& cells, const std::string& policy_name,
@@ -85,6 +84,16 @@ threshold_result evaluate_threshold(const std::vector<const cell_result*>& file_
   });
 }
 
+std::vector<threshold_result> evaluate_thresholds(const std::vector<cell_result>& results) {
+  std::vector<threshold_result> checks;
+  for (const auto& cells : group_by_file(results))
+    for (auto& check : evaluate_file(cells)) {
+      check.text.insert(0, cells.front()->config.file + ": ");
+      checks.push_back(std::move(check));
+    }
+  return checks;
+}
+
 std::string format_comparison(const std::vector<cell_result>& results) {
   std::string text;
   for (const auto& cells : group_by_file(results)) {
@@ -97,7 +106,7 @@ std::string format_comparison(const std::vector<cell_result>& results) {
         table.push_back({cell->config.cell + (cell->config.cell.empty() ? "" : ": ") + metric_name});
         for (const auto& name : names) table.back().push_back(format_number(cell->metric(name, metric_name)));
       }
-    text += format_columns(table) + format_thresholds(cells) + "\n";
+    text += format_columns(table) + format_thresholds(evaluate_file(cells)) + "\n";
   }
   return text;
 }

@@ -42,6 +42,8 @@ std::vector<trial_result> run_trials(std::vector<cluster_scenario> cells, const 
 /// empty string if there was none.
 std::string describe_first_violation(const std::vector<trial_result>& results);
 
+std::vector<threshold_result> evaluate_thresholds(const std::vector<trial_result>& results);
+
 std::string format_comparison(const std::vector<trial_result>& results);
 std::string format_comparison_json(const std::vector<trial_result>& results, const trial_options& options);
 /// Writes charts for each scenario variant, which show traffic, wrong member list entries and false positives

@@ -60,16 +60,20 @@ std::optional<double> ratio(const std::optional<double>& value, const std::optio
   return *value / *reference;
 }
 
-std::string threshold_lines(const std::vector<const trial_result*>& cells) {
-  std::string text;
-  for (const auto* cell : cells) {
+std::vector<threshold_result> evaluate_file(const std::vector<const trial_result*>& cells) {
+  std::vector<threshold_result> checks;
+  for (const auto* cell : cells)
     for (const auto& spec : cell->config.thresholds) {
       if (is_sum(spec.metric) && cell != cells.front()) continue;
-      const auto check = evaluate_threshold(cells, *cell, spec);
-      text += std::string("  ") + name_of(check.state) + ": " +
-              (cell->config.cell.empty() || is_sum(spec.metric) ? "" : cell->config.cell + ": ") +
-              check.text + "\n";
+      auto& check = checks.emplace_back(evaluate_threshold(cells, *cell, spec));
+      if (!cell->config.cell.empty() && !is_sum(spec.metric)) check.text.insert(0, cell->config.cell + ": ");
     }
+  return checks;
+}
+
+std::string threshold_lines(const std::vector<const trial_result*>& cells) {
+  auto text = format_thresholds(evaluate_file(cells));
+  for (const auto* cell : cells) {
     if (cell->first_violation)
       text += "  violated: " + (cell->config.cell.empty() ? "" : cell->config.cell + ": ") + "invariant " +
               std::to_string(cell->first_violation->invariant) + " with seed " +
@@ -119,6 +123,16 @@ chart time_series_chart(const trial_result& cell, const char* label, double seco
 }
 
 }  // namespace
+
+std::vector<threshold_result> evaluate_thresholds(const std::vector<trial_result>& results) {
+  std::vector<threshold_result> checks;
+  for (const auto& cells : group_by_file(results))
+    for (auto& check : evaluate_file(cells)) {
+      check.text.insert(0, cells.front()->config.file + ": ");
+      checks.push_back(std::move(check));
+    }
+  return checks;
+}
 
 std::string format_comparison(const std::vector<trial_result>& results) {
   std::string text;
