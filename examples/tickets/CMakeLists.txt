@@ -1,4 +1,5 @@
 find_package(OpenSSL REQUIRED)
+find_package(nlohmann_json REQUIRED)
 
 add_library(tickets_api INTERFACE)
 troupe_add_idl(tickets_api tickets.capnp)

@@ -28,28 +28,27 @@ task<> wait_for_event(context& ctx) {
 }
 
 const std::map<std::string, wait_function> lasting_waits = {
-    {"sleep", [](context&, books&, std::string) -> task<> { co_await sleep(200ms); }},
-    {"mutex",
-     [](context&, books& shared, std::string key) { return hold_lock(shared, std::move(key), 40ms); }},
+    {"sleep", [](context&, books&, const std::string&) -> task<> { co_await sleep(200ms); }},
+    {"mutex", [](context&, books& shared, const std::string& key) { return hold_lock(shared, key, 40ms); }},
     {"semaphore",
-     [](context&, books& shared, std::string) -> task<> {
+     [](context&, books& shared, const std::string&) -> task<> {
        const auto permit = co_await shared.permits.acquire();
        co_await sleep(80ms);
      }},
     {"on_thread",
-     [](context&, books&, std::string) {
+     [](context&, books&, const std::string&) {
        return wait_for_busy_pool(runtime::run_queue::current()->blocking_pool, true);
      }},
     {"on_pool",
-     [](context&, books&, std::string) {
+     [](context&, books&, const std::string&) {
        return wait_for_busy_pool(runtime::run_queue::current()->worker_pool, false);
      }},
     {"when_all",
-     [](context&, books& shared, std::string key) -> task<> {
+     [](context&, books& shared, const std::string& key) -> task<> {
        co_await when_all(sleep(100ms), hold_lock(shared, key, 40ms));
      }},
     {"an uninterruptible event",
-     [](context& ctx, books&, std::string) { return uninterruptible(wait_for_event(ctx)); }},
+     [](context& ctx, books&, const std::string&) { return uninterruptible(wait_for_event(ctx)); }},
 };
 
 struct call_counts {
@@ -116,11 +115,11 @@ TEST_CASE("a read and the sleep of a long poll still end with their request") {
 }
 
 TEST_CASE("a deadlock and a polling loop end a minute after the deadline, with an error in the log") {
-  const wait_function deadlock = [](context&, books& shared, std::string key) -> task<> {
+  const wait_function deadlock = [](context&, books& shared, const std::string& key) -> task<> {
     const auto guard = co_await shared.locks[key].lock();
     co_await hold_lock(shared, key, 1ms);
   };
-  const wait_function polling = [](context&, books&, std::string) -> task<> {
+  const wait_function polling = [](context&, books&, const std::string&) -> task<> {
     for (;;) co_await sleep(1s);
   };
   for (const auto& wait : {deadlock, polling})
@@ -136,7 +135,7 @@ TEST_CASE("a deadlock and a polling loop end a minute after the deadline, with a
 
 TEST_CASE("a write waits for a holder that takes minutes") {
   with_purse([](context&, books& shared,
-                std::string key) { return hold_lock(shared, "lock", key == "slow" ? 200s : 1s); },
+                const std::string& key) { return hold_lock(shared, "lock", key == "slow" ? 200s : 1s); },
              [](simulation& sim, books& shared, const client<Purse>& stub) {
                stub.move("slow", 0).timeout(5min).then([](auto) {});
                sim.wait(1s);
@@ -148,7 +147,7 @@ TEST_CASE("a write waits for a holder that takes minutes") {
 
 TEST_CASE("a backlog that takes minutes is no deadlock") {
   with_purse(
-      [](context&, books& shared, std::string key) -> task<> {
+      [](context&, books& shared, const std::string& key) -> task<> {
         const auto own = co_await shared.locks[std::to_string(shared.taken)].lock();
         co_await sleep(1ms);  // so that the whole burst starts
         co_await hold_lock(shared, key, 5s);
@@ -162,24 +161,25 @@ TEST_CASE("a backlog that takes minutes is no deadlock") {
 
 TEST_CASE("overload at a lock is shed before the handlers start, and costs no goodput") {
   for (const double load : {2., 5.})
-    with_purse(
-        [](context&, books& shared, std::string) { return hold_lock(shared, "one for all keys", 20ms); },
-        [&](simulation& sim, books& shared, const client<Purse>& stub) {
-          CAPTURE(load);
-          auto& counts = sim.make_fixture<call_counts>();
-          for (int i = 0; i < 500 * load; ++i, sim.wait(from_seconds(sim.random.exponential(.02 / load))))
-            stub.move(std::to_string(i % 100), i).then(counts.callback());
-          sim.wait(2s);
-          CHECK(counts.succeeded >= 450);
-          CHECK(counts.failed <= 25);
-          CHECK(shared.lost() == 0);
-        });
+    with_purse([](context&, books& shared,
+                  const std::string&) { return hold_lock(shared, "one for all keys", 20ms); },
+               [&](simulation& sim, books& shared, const client<Purse>& stub) {
+                 CAPTURE(load);
+                 auto& counts = sim.make_fixture<call_counts>();
+                 for (int i = 0; i < 500 * load;
+                      ++i, sim.wait(from_seconds(sim.random.exponential(.02 / load))))
+                   stub.move(std::to_string(i % 100), i).then(counts.callback());
+                 sim.wait(2s);
+                 CHECK(counts.succeeded >= 450);
+                 CHECK(counts.failed <= 25);
+                 CHECK(shared.lost() == 0);
+               });
 }
 
 TEST_CASE("overload costs little goodput at a lock that is held for much of the timeout") {
   for (const duration hold : {300ms, 700ms})
     with_purse(
-        [hold](context&, books& shared, std::string key) { return hold_lock(shared, std::move(key), hold); },
+        [hold](context&, books& shared, const std::string& key) { return hold_lock(shared, key, hold); },
         [&](simulation& sim, books&, const client<Purse>& stub) {
           auto& counts = sim.make_fixture<call_counts>();
           for (int i = 0; i < 1500; ++i, sim.wait(20ms)) stub.move("a", i).then(counts.callback());
@@ -189,7 +189,7 @@ TEST_CASE("overload costs little goodput at a lock that is held for much of the 
 }
 
 TEST_CASE("a burst at a lock is shed before it starts, so the method soon recovers") {
-  with_purse([](context&, books& shared, std::string key) { return hold_lock(shared, std::move(key), 20ms); },
+  with_purse([](context&, books& shared, const std::string& key) { return hold_lock(shared, key, 20ms); },
              [](simulation& sim, books& shared, const client<Purse>& stub) {
                auto& counts = sim.make_fixture<call_counts>();
                for (int i = 0; i < 1000; ++i) stub.move("a", i).then(counts.callback());
@@ -203,20 +203,19 @@ TEST_CASE("a burst at a lock is shed before it starts, so the method soon recove
 
 TEST_CASE("the overloaded lock of one key does not throttle the other keys") {
   for (const int hot_keys : {1, 3})
-    with_purse(
-        [](context&, books& shared, std::string key) { return hold_lock(shared, std::move(key), 20ms); },
-        [&](simulation& sim, books&, const client<Purse>& stub) {
-          CAPTURE(hot_keys);
-          auto &hot = sim.make_fixture<call_counts>(), &others = sim.make_fixture<call_counts>();
-          for (int i = 0; i < 1500; ++i, sim.wait(4ms)) {
-            for (int key = 0; key < hot_keys; ++key)
-              stub.move("hot " + std::to_string(key), i).then(hot.callback());
-            if (i % 3 == 0) stub.move(std::to_string(i % 50), i).then(others.callback());
-          }
-          sim.wait(2s);
-          CHECK(others.succeeded == 500);
-          CHECK(hot.succeeded >= 270 * hot_keys);
-        });
+    with_purse([](context&, books& shared, const std::string& key) { return hold_lock(shared, key, 20ms); },
+               [&](simulation& sim, books&, const client<Purse>& stub) {
+                 CAPTURE(hot_keys);
+                 auto &hot = sim.make_fixture<call_counts>(), &others = sim.make_fixture<call_counts>();
+                 for (int i = 0; i < 1500; ++i, sim.wait(4ms)) {
+                   for (int key = 0; key < hot_keys; ++key)
+                     stub.move("hot " + std::to_string(key), i).then(hot.callback());
+                   if (i % 3 == 0) stub.move(std::to_string(i % 50), i).then(others.callback());
+                 }
+                 sim.wait(2s);
+                 CHECK(others.succeeded == 500);
+                 CHECK(hot.succeeded >= 270 * hot_keys);
+               });
 }
 
 // --- Uninterruptible sections --------------------------------------------------------------------------
@@ -239,7 +238,7 @@ task<> add_forever(int& steps) {
 
 /// Runs `body` in a handler, and checks that it succeeds.
 void run_in_handler(task<> (*body)(context&)) {
-  with_purse([body](context& ctx, books&, std::string) { return body(ctx); },
+  with_purse([body](context& ctx, books&, const std::string&) { return body(ctx); },
              [](simulation& sim, books&, const client<Purse>& stub) {
                const auto reply = stub.move("", 0).timeout(5min).result().wait();
                sim.check(reply, reply ? "" : reply.error().message);
@@ -267,7 +266,7 @@ task<> call_late(context& ctx) {
 
 TEST_CASE("a call in an uninterruptible section is made even after the request's deadline") {
   with_purse(
-      [](context& ctx, books&, std::string key) -> task<> {
+      [](context& ctx, books&, const std::string& key) -> task<> {
         if (key == "outer") co_await uninterruptible(call_late(ctx));
       },
       [](simulation& sim, books& shared, const client<Purse>& stub) {
@@ -356,7 +355,7 @@ TEST_CASE("a loser of when_any takes no item after its section") {
 
 TEST_CASE("the exception of a section that has lost in when_any is logged") {
   with_purse(
-      [](context&, books&, std::string) -> task<> {
+      [](context&, books&, const std::string&) -> task<> {
         int steps = 0;
         (void)co_await when_any(uninterruptible(add_and_throw(steps)), sleep(1s));
       },
@@ -376,15 +375,17 @@ TEST_CASE("a timer's time limit waits for an uninterruptible section") {
 }
 
 TEST_CASE("a section that never ends is logged, and is destroyed with its service") {
-  with_purse([](context&, books&,
-                std::string) -> task<> { co_await with_timeout(1s, uninterruptible(async_event().wait())); },
-             [](simulation& sim, books& shared, const client<Purse>& stub) {
-               sim.check(!stub.move("", 0).result().wait(), "the call times out");
-               sim.wait(62s);
-               sim.check(has_logged(sim, "has waited for an uninterruptible section"), "the node says so");
-               sim.drain(0);
-               sim.check(shared.running == 0, "the handler is gone");
-             });
+  with_purse(
+      [](context&, books&, const std::string&) -> task<> {
+        co_await with_timeout(1s, uninterruptible(async_event().wait()));
+      },
+      [](simulation& sim, books& shared, const client<Purse>& stub) {
+        sim.check(!stub.move("", 0).result().wait(), "the call times out");
+        sim.wait(62s);
+        sim.check(has_logged(sim, "has waited for an uninterruptible section"), "the node says so");
+        sim.drain(0);
+        sim.check(shared.running == 0, "the handler is gone");
+      });
 }
 
 }  // namespace

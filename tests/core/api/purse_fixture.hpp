@@ -18,7 +18,7 @@ using namespace troupe;
 using testing::simulation;
 
 struct books;
-using wait_function = std::function<task<>(context&, books&, std::string key)>;
+using wait_function = std::function<task<>(context&, books&, const std::string& key)>;
 
 /// What a test shares with its service.
 struct books {
