@@ -2,7 +2,8 @@
 #
 #   run_stage NAME MINUTES   runs a stage with a time limit, and keeps its output in build/ci/NAME.log
 #   forbid_skips LOG...      fails if ctest skipped a test in these logs, although this machine could run it
-#   report_stages            prints the duration and the outcome of each stage, and fails if any stage failed
+#   report_stages            prints each stage's duration, compile time, test time and outcome,
+#                            and fails if any stage failed
 CDPATH= cd "$(dirname "${BASH_SOURCE[0]}")/.."
 mkdir -p build/ci
 
@@ -12,6 +13,13 @@ trap 'kill $(jobs -p) 2>/dev/null; exit 130' INT TERM
 
 stage_report=()
 failed_stages=()
+
+# Adds up the times that Ninja and ctest have printed into a log. Ninja's time starts again with each of its runs.
+compile_and_test_time() {
+  awk '/^\[[0-9]+\/[0-9]+, [0-9.]+ s\]/ { if ($2 < last) compile += last; last = $2 + 0 }
+       /^Total Test time \(real\)/ { test += $(NF - 1) }
+       END { printf "compile %5d s, test %5d s", compile + last, test }' "$1"
+}
 
 run_stage() {
   local name=$1 minutes=$2 started=$SECONDS status outcome=passed
@@ -24,7 +32,8 @@ run_stage() {
     [ "$status" -ne 124 ] || outcome="FAILED: timed out"
     failed_stages+=("$name")
   fi
-  stage_report+=("$(printf '%-12s %5s s  %s' "$name" $((SECONDS - started)) "$outcome")")
+  stage_report+=("$(printf '%-12s %5s s (%s)  %s' "$name" $((SECONDS - started)) \
+    "$(compile_and_test_time "build/ci/$name.log")" "$outcome")")
   echo "ci: ${stage_report[-1]}"
 }
 

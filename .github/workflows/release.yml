@@ -1,5 +1,5 @@
 # Runs each stage of .ci/release as its own job: every week, for a release tag, and on request. It publishes nothing.
-# It omits the stage `load`, which needs idle cores.
+# It omits the stage `caf_1`, because no package source has that version of CAF.
 name: release
 on:
   schedule:
@@ -21,7 +21,7 @@ jobs:
           persist-credentials: false
       - id: list
         shell: bash
-        run: .ci/release --list | grep -vx load | jq -Rnr '"stages=\([inputs])"' >>"$GITHUB_OUTPUT"
+        run: .ci/release --list | grep -vx caf_1 | jq -Rnr '"stages=\([inputs])"' >>"$GITHUB_OUTPUT"
   stage:
     needs: list
     strategy:

@@ -2,6 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(old_programs LANGUAGES CXX)
 find_package(troupe REQUIRED COMPONENTS caf testing)
+find_package(nlohmann_json REQUIRED)
 find_package(PostgreSQL REQUIRED)
 
 file(GLOB examples "${OLD_SOURCE}/examples/*/CMakeLists.txt")

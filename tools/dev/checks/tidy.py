@@ -16,6 +16,7 @@ import sys
 import tempfile
 
 import compile_commands
+import releases
 import source_tree
 
 CLANG_TIDY = "clang-tidy-14"
@@ -126,12 +127,15 @@ class linter:
 def main():
     parser = source_tree.arguments(__doc__)
     compile_commands.add_options(parser)
+    parser.add_argument("--added", action="store_true", help="check only the files that the first release did not have")
     options = parser.parse_args()
     tree = source_tree.source_tree(options.root)
     database = compile_commands.compilation_database(tree, options.build)
     runner = linter(tree, database)
     findings = source_tree.findings("tidy")
-    if options.files or options.changed:
+    if options.added:
+        paths = runner.covering_sources(releases.added_files(tree.root).intersection(tree.sources()))
+    elif options.files or options.changed:
         paths = runner.covering_sources(source_tree.select_files(tree, options, tree.sources()))
     else:
         paths = sorted(database.commands)
