@@ -30,6 +30,7 @@ void bottleneck::begin_wait(visit& visitor, request_features features, std::uint
   if (waiting_ >= max_waiting_) is_on_ = true, last_needed_ = now;
   // Until there is a limit, `in_flight_` lacks the handlers that have not had to wait.
   visitor.rank = has_limit() ? in_flight_ : std::max(in_flight_, running);
+  visitor.working = visitor.rank - std::min(visitor.rank, waiting_);
   learn(features);
 }
 
@@ -55,7 +56,7 @@ void bottleneck::leave(const visit& visitor, duration latency) {
     if (was_full && waiting_ == 0) limit_ += growth - 1;
     return;
   }
-  const double ideal = std::max(1., visitor.rank * growth);
+  const double ideal = std::max({1., 1. * visitor.working, visitor.rank * growth});
   if (visitor.waited <= target() && ideal < limit_) return;
   // One round of handlers moves the limit most of the way, unless the waits are far too long.
   const bool is_urgent = visitor.waited > 2 * target() && ideal < limit_;

@@ -33,7 +33,8 @@ class bottleneck {
  public:
   /// One handler that counts toward the limit.
   struct visit {
-    std::uint32_t rank = 0;  // the handlers in flight when it last began to wait, including itself
+    std::uint32_t rank = 0;     // the handlers in flight when it last began to wait, including itself
+    std::uint32_t working = 0;  // those of them that were not waiting; a lower limit would leave permits idle
     std::uint32_t open_waits = 0;
     duration waited{0};
   };

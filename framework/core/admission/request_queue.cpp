@@ -110,7 +110,8 @@ void request_queue::push(const queued_request& request, time_point now, request_
 }
 
 bool request_queue::is_late(const entry& request, lane& source, time_point now) {
-  const bool is_overloaded = is_limited(source, now) || state_of(source, now).applies_to(request.timeout);
+  const bool is_overloaded =
+      has_adaptive_limit(source, now) || state_of(source, now).applies_to(request.timeout);
   return now >= request.late_at ||
          (is_overloaded && request.has_waited(now) && now + source.mean_latency * 3 / 2 > request.deadline);
 }
