@@ -38,12 +38,12 @@ function(add_compiler_test name)
 endfunction()
 
 add_compiler_test(import_cycle "${inputs}/check_import_cycle.sh" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
-if(TARGET import-proto)
+if(TARGET import-proto AND TARGET troupe_generate_topics_stubs)
   add_compiler_test(uncommitted_import
     "${inputs}/check_uncommitted_import.sh" "$<TARGET_FILE:import-proto>" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
-  add_dependencies(troupe_test_value_schemas import-proto)
+  add_dependencies(troupe_test_value_schemas import-proto troupe_generate_topics_stubs)
 else()
-  troupe_skip_test(values_uncommitted_import unit "it needs libprotobuf")
+  troupe_skip_test(values_uncommitted_import unit "it needs libprotobuf and virtual actors")
 endif()
 
 add_compiler_test(warnings ${compiler} -Wall -Wextra -Wshadow -Wconversion -Werror -fsyntax-only warnings.cpp)
