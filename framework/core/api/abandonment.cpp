@@ -7,8 +7,6 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/synchronization.hpp>
 
-#include "runtime/clock.hpp"
-
 namespace troupe::detail {
 
 namespace {
@@ -55,43 +53,48 @@ void abandonment::release(std::shared_ptr<const void> permit) {
 
 // --- Uninterruptible sections --------------------------------------------------------------------------
 
-void abandon_scope::close(std::function<void()> on_closed) {
-  on_closed_ = std::move(on_closed);
-  closed_at_ = runtime::now();
-}
-
-// A task beside an open section may hold a lock that this section needs, so it must get in eventually. If it
-// got in at once, overlapping loops of sections would never end. The delay doubles until it leaves a gap.
-duration uninterruptible_section::entry_delay(const task_environment& environment) {
-  auto delay = duration::zero();
+bool uninterruptible_section::enter(task_environment& environment) {
   for (const auto* scope = environment.scope; scope != nullptr && !scope->is_section_; scope = scope->outer_)
-    if (scope->on_closed_ && scope->has_open_section())
-      delay = std::max<duration>(delay, runtime::now() - scope->closed_at_ + 1ms);
-  return delay;
-}
-
-uninterruptible_section::awaiter uninterruptible_section::enter(task_environment& environment) {
-  for (const auto* scope = environment.scope; scope != nullptr; scope = scope->outer_)
-    if (scope->on_closed_ && !scope->has_open_section()) return {{}, false};
-  owner_ = environment.owner;
+    if (scope->on_closed_) return false;
+  environment_ = &environment;
   own_.is_section_ = true;
   environment = own_.nest_in({environment.owner, nullptr, environment.scope});
   for (auto* scope = own_.outer_; scope != nullptr; scope = scope->outer_) ++scope->open_sections_;
-  return {{}, true};
+  return true;
 }
 
-uninterruptible_section::awaiter uninterruptible_section::leave(const std::exception_ptr& failure) {
-  bool may_continue = true;
-  for (auto* scope = std::exchange(own_.outer_, nullptr); scope != nullptr; scope = scope->outer_) {
-    if (--scope->open_sections_ > 0 || !scope->on_closed_) continue;
-    scope->on_closed_();
-    may_continue &= !scope->stops_after_sections;
+bool uninterruptible_section::leave(const std::exception_ptr& failure) {
+  if (environment_ == nullptr) return true;
+  auto& environment = *std::exchange(environment_, nullptr);
+  environment.scope = own_.outer_;
+  bool may_continue = true, is_nested = false;
+  for (auto* scope = own_.outer_; scope != nullptr; scope = scope->outer_) {
+    is_nested |= scope->is_section_;
+    may_continue &= is_nested || !scope->stops_after_sections;
+    if (--scope->open_sections_ == 0 && scope->on_closed_) scope->on_closed_();
   }
-  if (!may_continue && failure && owner_ != nullptr) log_discarded(*owner_, failure);
-  return {{}, may_continue};
+  if (!may_continue && failure && environment.owner != nullptr) log_discarded(*environment.owner, failure);
+  return may_continue;
 }
 
 uninterruptible_section::~uninterruptible_section() { (void)leave(nullptr); }
+
+// A section beside the task may still be open, and need a lock that the task holds. The task therefore
+// destroys the largest branch around itself that has no open section.
+task<> uninterruptible_section::withdraw() {
+  struct branch_destroyer : std::suspend_always {
+    void await_suspend(awaiting_coroutine waiter) const {
+      const abandon_scope* branch = nullptr;
+      for (const auto* scope = waiter.scope; !scope->has_open_section(); scope = scope->outer_) {
+        if (scope->on_closed_) return;  // All of it is about to be destroyed.
+        branch = scope;
+      }
+      branch->abandon(branch->member);
+    }
+  };
+  co_await wait_out(1ns);  // so that no other coroutine of the branch is on the stack
+  co_await branch_destroyer();
+}
 
 task<> close_scopes(std::vector<abandon_scope*> scopes, std::function<void(std::size_t)> on_closed) {
   co_await detach_from_cancellation();
@@ -123,6 +126,8 @@ task_group::~task_group() {
 bool task_group::start(awaiting_coroutine waiter) {
   for (auto& member : members_) {
     member.promise->environment() = member.scope.nest_in(waiter);
+    member.scope.abandon = [](void* task) { static_cast<member_task*>(task)->abandon_if_unfinished(); };
+    member.scope.member = &member;
     member.promise->set_on_done(on_done, &member);
     member.frame.resume();
     if (remaining_ == 0) return false;

@@ -354,12 +354,10 @@ task<T> run_uninterruptibly(task<T> operation) {
   task_group group(1);
   group.add(work);
   auto& environment = co_await this_task();
-  if (const auto delay = uninterruptible_section::entry_delay(environment); delay > duration::zero())
-    co_await wait_out(delay);
-  co_await section.enter(environment);
+  if (!section.enter(environment)) co_await uninterruptible_section::withdraw();
   co_await group;
   auto& outcome = task_access::frame(work).promise();
-  co_await section.leave(outcome.failure());
+  if (!section.leave(outcome.failure())) co_await uninterruptible_section::withdraw();
   co_return outcome.take();
 }
 

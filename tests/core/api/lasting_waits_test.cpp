@@ -310,7 +310,7 @@ TEST_CASE("a task that is to be abandoned does not keep a lock from a section be
     (void)co_await with_timeout(500ms, when_all(save_under_lock(mutex, 0s, 700ms, steps),
                                                 uninterruptible(save_under_lock(mutex, 100ms, 0s, steps))))
         .result();
-    CHECK(steps == 4);
+    CHECK(steps == 2);
   });
 }
 
@@ -319,12 +319,26 @@ task<> add_forever_after(duration delay, int& steps) {
   co_await add_forever(steps);
 }
 
-TEST_CASE("a timeout ends loops whose sections overlap") {
+task<> save_forever(async_mutex& mutex, bool locks_in_section, int& steps) {
+  for (;;) {
+    auto save = save_under_lock(mutex, 0s, 0s, steps);
+    if (locks_in_section) save = uninterruptible(std::move(save));
+    co_await std::move(save);
+  }
+}
+
+TEST_CASE("a timeout ends loops whose sections overlap, and lets no further section start") {
   run_in_handler([](context&) -> task<> {
     int steps = 0;
     const auto outcome =
         co_await with_timeout(20s, when_all(add_forever(steps), add_forever_after(7s, steps))).result();
-    CHECK((!outcome && steps % 2 == 0));
+    CHECK((!outcome && steps == 6));
+
+    async_mutex mutex;
+    steps = 0;
+    const auto loop = [&](bool locks_in_section) { return save_forever(mutex, locks_in_section, steps); };
+    (void)co_await with_timeout(1s, when_all(loop(false), loop(true), loop(false), loop(true))).result();
+    CHECK(steps == 6);
   });
 }
 
@@ -357,7 +371,8 @@ TEST_CASE("the exception of a section that has lost in when_any is logged") {
   with_purse(
       [](context&, books&, const std::string&) -> task<> {
         int steps = 0;
-        (void)co_await when_any(uninterruptible(add_and_throw(steps)), sleep(1s));
+        auto sections = when_all(uninterruptible(add_and_throw(steps)), uninterruptible(sleep(20s)));
+        (void)co_await when_any(std::move(sections), sleep(1s));
       },
       [](simulation& sim, books&, const client<Purse>& stub) {
         sim.check(stub.move("", 0).timeout(1min).result().wait(), "the call succeeds");

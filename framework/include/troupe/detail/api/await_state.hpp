@@ -21,7 +21,6 @@
 
 #include <troupe/application_error.hpp>
 #include <troupe/task.hpp>
-#include <troupe/time.hpp>
 
 namespace troupe::runtime {
 class run_queue;
@@ -172,10 +171,13 @@ class abandon_scope {
   bool has_open_section() const { return open_sections_ > 0; }
   /// Calls `on_closed` once the open sections have ended. The task then enters no other one, but runs on
   /// until it next suspends.
-  void close(std::function<void()> on_closed);
+  void close(std::function<void()> on_closed) { on_closed_ = std::move(on_closed); }
 
   /// Makes a closed task stop right at the end of its last section, because its result would be discarded.
   bool stops_after_sections = false;
+  /// If the task runs beside others, `abandon(member)` destroys it.
+  void (*abandon)(void* member) = nullptr;
+  void* member = nullptr;
 
  private:
   friend class uninterruptible_section;
@@ -183,7 +185,6 @@ class abandon_scope {
   abandon_scope* outer_ = nullptr;
   std::uint32_t open_sections_ = 0;
   bool is_section_ = false;
-  time_point closed_at_;
   std::function<void()> on_closed_;
 };
 
@@ -191,27 +192,23 @@ class abandon_scope {
 /// soon as its task may be destroyed. A cancellation does not end the wait.
 task<> close_scopes(std::vector<abandon_scope*> scopes, std::function<void(std::size_t)> on_closed = {});
 
-/// Makes part of a task an `uninterruptible` section, from `enter` until `leave` or the destructor. Awaiting
-/// the result of either function suspends a task for good if it is only waiting to be abandoned.
+/// Makes part of a task an `uninterruptible` section, from `enter` until `leave` or the destructor. If either
+/// function returns false, the task is only waiting to be abandoned, and must await `withdraw`.
 class uninterruptible_section {
  public:
   uninterruptible_section() = default;
   uninterruptible_section(const uninterruptible_section&) = delete;
   ~uninterruptible_section();
 
-  struct awaiter : std::suspend_always {
-    bool await_ready() const noexcept { return may_continue; }
-    bool may_continue;
-  };
-  /// Returns how long a task must wait before it calls `enter`.
-  static duration entry_delay(const task_environment& environment);
-  awaiter enter(task_environment& environment);
+  bool enter(task_environment& environment);
   /// Logs `failure`, the exception of the section, if the task will not go on to receive it.
-  awaiter leave(const std::exception_ptr& failure);
+  bool leave(const std::exception_ptr& failure);
+  /// Never finishes.
+  static task<> withdraw();
 
  private:
   abandon_scope own_;
-  const context* owner_ = nullptr;
+  task_environment* environment_ = nullptr;  // of the task, while it is in the section
 };
 
 /// Throws std::logic_error because two coroutines use one end of a stream at the same time.
