@@ -87,6 +87,8 @@ struct LoggedCall {
   # A call whose retry must be recognized. See `Deduplication` in call.capnp.
 
   caller @0 :Data;
+  # The ids of the node and its router (8 bytes each), the peer's principal, and a zero byte. If there is a key, a hash
+  # of the request's credentials (8 bytes) may follow. Release 0.1.0 does not use the caller of such a call.
   sequence @1 :UInt64;
   oldestOpen @2 :UInt64;
   lostAttempts @3 :UInt32;

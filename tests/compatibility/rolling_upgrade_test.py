@@ -60,6 +60,11 @@ def replace_hosts(cluster, hosts, release, store):
         time.sleep(3)  # so that the new host gets shards, and both releases serve calls
 
 
+def add_euro_with_key(cluster, release):
+    return cluster.troupe(release, "call", "library.Purse.addEuro", '{"owner": "ann"}',
+                          "--metadata", f"idempotency-key={release}", "--metadata", "tenant=acme")
+
+
 def check_operator_commands(cluster, releases):
     for writer, reader in itertools.permutations(releases):
         cluster.troupe(writer, "policy", "library.Desk", "round_robin")
@@ -86,7 +91,9 @@ def roll(old, new, store):
         loads = {name: threads.submit(put_books, name, put, has_ended) for name, put in callers.items()}
         try:
             for release in new, old:
+                cents = add_euro_with_key(cluster, release)
                 replace_hosts(cluster, hosts, release, store)
+                assert add_euro_with_key(cluster, release) == cents
                 check_operator_commands(cluster, [old, new])
         finally:
             has_ended.set()

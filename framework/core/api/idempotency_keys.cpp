@@ -17,14 +17,11 @@ namespace {
 
 /// Returns true if a metadata entry differs between the repetitions of a request, and is no credential.
 bool varies_between_repetitions(std::string_view key, std::string_view value) {
-  constexpr std::array<std::string_view, 8> keys = {rpc::idempotency_key_metadata,
-                                                    "baggage",
-                                                    "tracestate",
-                                                    "traceparent",
-                                                    "request-id",
-                                                    "x-request-id",
-                                                    "x-correlation-id",
-                                                    "user-agent"};
+  static constexpr auto keys = std::to_array<std::string_view>(
+      {rpc::idempotency_key_metadata, "baggage", "tracestate", "traceparent", "request-id", "x-request-id",
+       "x-correlation-id", "user-agent", "b3", "cf-ray", "sentry-trace", "uber-trace-id", "x-amzn-trace-id",
+       "x-cloud-trace-context", "x-envoy-attempt-count", "x-envoy-expected-rq-timeout-ms"});
+  if (key.starts_with("x-b3-") || key.starts_with("x-datadog-")) return true;
   // The key of the client's address is an option of the gateway.
   return std::ranges::find(keys, key) != keys.end() || parse_ip_address(value);
 }
@@ -40,7 +37,7 @@ std::string name_operation(const context& ctx) {
   const auto* const actor = access::any_activation_of(ctx);
   const auto label = access::host(ctx).label_of(access::request(ctx));
   return join_unambiguously({original_principal(ctx), key, label.service,
-                             to_hex(fingerprint_with_credentials(ctx)),
+                             to_hex(fingerprint_of(ctx) ^ hash_credentials(ctx)),
                              actor != nullptr ? std::string_view(actor->key().text) : std::string_view()});
 }
 
@@ -68,12 +65,12 @@ std::uint64_t fingerprint_of(const context& ctx) {
   return request.execution.fingerprint = hash_of(params.begin(), params.asBytes().size(), method) | 1;
 }
 
-std::uint64_t fingerprint_with_credentials(const context& ctx) {
+std::uint64_t hash_credentials(const context& ctx) {
   std::uint64_t credentials = 0;
   if (ctx.user() == nullptr)
     for (const auto& [key, value] : ctx.all_metadata())
       if (!varies_between_repetitions(key, value)) credentials += hash_of(value, hash_of(key));
-  return fingerprint_of(ctx) ^ credentials;
+  return credentials;
 }
 
 std::string context::idempotency_key(std::string_view step) const {

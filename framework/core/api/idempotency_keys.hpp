@@ -20,8 +20,8 @@ std::string original_principal(const context& ctx);
 /// Returns a hash of the request's method and parameters. It is never 0.
 std::uint64_t fingerprint_of(const context& ctx);
 
-/// Like `fingerprint_of`, but includes the metadata of a request without an end user. Many people can share a
-/// principal, as all anonymous clients do, and a handler may distinguish them by any entry, such as a token.
-std::uint64_t fingerprint_with_credentials(const context& ctx);
+/// Returns a hash of the metadata of a request without an end user. Many people can share a principal, as all
+/// anonymous clients do, and a handler may distinguish them by any entry, such as a token.
+std::uint64_t hash_credentials(const context& ctx);
 
 }  // namespace troupe

@@ -45,8 +45,22 @@ TEST_CASE("an actor row keeps the fields of a later release when it is written a
   CHECK(root.as<stored::Actor>().getSweeps().size() == 0);
 }
 
+TEST_CASE("a stored result has the hash of its credentials, unless release 0.1.0 has written it") {
+  using virtual_actors::logged_call;
+  for (const auto credentials : {std::optional<std::uint64_t>(), {0}, {7}}) {
+    const logged_call call{
+        {.caller = std::string(17, '\0'), .idempotency_key = "1", .credentials = credentials}};
+    const auto bytes =
+        virtual_actors::serialize_struct<stored::LoggedCall>(0, [&](auto target) { call.write(target); });
+    const auto read = virtual_actors::read_stored_row<stored::LoggedCall>(bytes, logged_call::read).value();
+    CHECK(read.identity.caller == call.identity.caller);
+    CHECK(read.identity.credentials == credentials);
+  }
+}
+
 TEST_CASE("an entry of a kind that a later release has added is not damaged") {
   CHECK(virtual_actors::check_entry({.service = "s", .key = "ann", .name = "z1", .bytes = "?"}));
+  CHECK(virtual_actors::check_entry({.service = "s/later", .key = "ann", .name = "r1", .bytes = "?"}));
   CHECK(!virtual_actors::check_entry({.service = "s", .key = "ann", .name = "r1", .bytes = "?"}));
 }
 

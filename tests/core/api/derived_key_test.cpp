@@ -17,6 +17,7 @@ TEST_CASE("requests with one idempotency key get the same derived key only if th
     const auto count_keys_after = [&](const char* purse, const char* token, const char* request_id) {
       stub.move(purse, 1)
           .metadata({{"idempotency-key", "1"}, {"authorization", token}, {"x-request-id", request_id}})
+          .metadata({{"x-b3-traceid", request_id}, {"x-envoy-attempt-count", request_id}})
           .wait();
       return keys.size();
     };

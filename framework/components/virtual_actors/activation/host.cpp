@@ -34,7 +34,8 @@ void add_idempotency_key(call_identity& identity, const context& ctx, std::uint6
                                                         std::to_string(max_idempotency_key_bytes));
   const auto principal = original_principal(ctx);
   identity.idempotency_key = join_unambiguously({principal, key});
-  identity.fingerprint = fingerprint_with_credentials(ctx);
+  identity.fingerprint = fingerprint_of(ctx);
+  identity.credentials = hash_credentials(ctx);
   identity.keep_until = std::max(identity.keep_until, keep_until);
   if (!principal.empty()) identity.account = hash_of(principal) | 1;
 }

@@ -2,6 +2,7 @@
 
 #include "router/calls/shard_placement.hpp"
 #include "virtual_actors/records/durable_message.hpp"
+#include "virtual_actors/records/records.hpp"
 #include "virtual_actors/records/scheduled_timer.hpp"
 #include "virtual_actors/records/stored_row.hpp"
 
@@ -18,6 +19,8 @@ result<void> check_entry(const storage::entry& stored) {
   const auto corrupt = [](const std::string& reason) {
     return error{code::data_loss, "the stored entry is corrupt: " + reason};
   };
+  if (is_internal_service(stored.service) && !stored.service.ends_with(inbox_suffix))
+    return {};  // A later release has added this kind of row.
   if (stored.name.empty() || stored.shard >= sharding::shard_count)
     return corrupt("it has no name, or its shard is out of range");
   switch (kind_of_entry(stored.name)) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include <troupe/stored.capnp.h>
@@ -24,9 +25,10 @@ struct call_identity {
   std::uint32_t lost_attempts = 0;  // earlier attempts that may still take effect
   std::uint64_t keep_until = 0;     // no retry is accepted after this time
   std::string idempotency_key;      // prefixed with the original principal; empty without a key
-  std::uint64_t fingerprint = 0;    // a hash of the method, parameters and credentials, if there is a key
+  std::uint64_t fingerprint = 0;    // a hash of the method and the parameters, if there is a key
   std::uint64_t account = 0;        // a hash of the principal to which stored results are charged, or 0
   bool follows_loss = false;        // if true, the call is kept even when it is settled
+  std::optional<std::uint64_t> credentials{};  // their hash, if there is a key; release 0.1.0 stored none
 
   /// Returns true if an earlier attempt, or an earlier call with the same key, may still be committing.
   bool may_be_repetition() const { return lost_attempts > 0 || !idempotency_key.empty(); }

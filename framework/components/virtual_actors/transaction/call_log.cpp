@@ -212,6 +212,7 @@ task<result<std::optional<logged_call>>> check_call(actor_storage& stored, const
     auto keyed = co_await get_call(stored, key_name(attempt));
     if (keyed && now <= keyed->identity.keep_until) {
       if (keyed->identity.fingerprint != attempt.fingerprint ||
+          (keyed->identity.credentials && keyed->identity.credentials != attempt.credentials) ||
           keyed->identity.idempotency_key != attempt.idempotency_key)
         co_return error{code::failed_precondition,
                         "the idempotency key was already used for a different request, or with other "

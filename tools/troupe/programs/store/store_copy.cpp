@@ -51,6 +51,11 @@ database_ptr open_backup(const std::string& file, storage::if_missing on_missing
       storage::open_sqlite({std::filesystem::absolute(file), {.uses_write_ahead_log = false}}, on_missing));
 }
 
+/// Returns true for the rows of actors, and for the kinds of rows that a later release has added.
+bool has_user_data(const std::string& service) {
+  return service != virtual_actors::schema_service && !virtual_actors::is_transient_service(service);
+}
+
 struct store_survey {
   bool has_actors = false;
   std::map<std::pair<std::string, std::string>, std::uint64_t> internal_versions;  // by service and key
@@ -63,10 +68,10 @@ store_survey survey_store(storage::database& store) {
     const auto page = value_or_throw(store.scan(range));
     if (page.empty()) return survey;
     range.after = page.front();
+    survey.has_actors |= has_user_data(range.after.service);
     if (virtual_actors::is_internal_service(range.after.service)) {
       survey.internal_versions[{range.after.service, range.after.key}] = range.after.version;
     } else {
-      survey.has_actors = true;
       range.after = {range.after.service + '\1'};  // sorts after all keys of this service
     }
   }
@@ -134,8 +139,9 @@ std::uint64_t copy_rows(storage::database& source, storage::database& target, co
     std::vector<storage::row_update> insertions;
     for (auto& row : page) {
       if (virtual_actors::is_transient_service(row.service)) continue;
-      if (!virtual_actors::is_internal_service(row.service)) {
+      if (!virtual_actors::is_internal_service(row.service))
         damaged += !virtual_actors::actor_record::parse(row.bytes);
+      if (has_user_data(row.service)) {
         ++totals.rows;
         totals.bytes += row.bytes.size();
       }

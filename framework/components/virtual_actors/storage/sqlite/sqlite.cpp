@@ -28,7 +28,7 @@ constexpr const char* sqlite_tables = R"(
   CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 4 AS version;
   COMMIT)";
 
-constexpr const char* sqlite_schema_version = "SELECT version FROM troupe_schema";
+constexpr const char* sqlite_schema_version = "SELECT max(version) FROM troupe_schema";
 constexpr const char* sqlite_version = R"(
   SELECT version FROM troupe_rows WHERE service = CAST(?1 AS TEXT) AND key = ?2)";
 constexpr const char* sqlite_load = R"(
