@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 import source_tree
-from releases import LIST, Release, read_releases, run_git
+from releases import ENTRY, LIST, Release, read_releases, run_git
 
 STORED_RECORDS = "idl/troupe/stored.capnp"
 SCHEMA_VERSION = "framework/components/virtual_actors/storage/database.hpp"
@@ -19,8 +19,9 @@ SCHEMA_VERSION = "framework/components/virtual_actors/storage/database.hpp"
 
 def check_list(root: str, releases: list[Release], findings: source_tree.findings) -> None:
     history = run_git(root, "log", "--patch", "--format=", "--", LIST)
-    for version, commit in sorted(set(re.findall(r"^\+(\S+) ([0-9a-f]{40})$", history, re.MULTILINE))):
-        if Release(version, commit) not in releases:
+    commits = set(run_git(root, "rev-list", "HEAD").split())  # A mistyped hash may be corrected.
+    for version, commit in sorted(set(re.findall(rf"^\+{ENTRY}$", history, re.MULTILINE))):
+        if commit in commits and Release(version, commit) not in releases:
             findings.add(LIST, None, f"has lost a release; restore the line '{version} {commit}'")
 
 
@@ -46,8 +47,8 @@ def check_idl(root: str, release: Release, troupe: str, findings: source_tree.fi
     command = [troupe, "idl", "check", *paths, "-I", "idl", "--against", f"git:{release.commit}"]
     result = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
     if result.returncode != 0:
-        findings.add("idl/troupe", None, f"breaks release {release.version}; add a new field instead of changing one:\n"
-                                         f"{result.stdout}{result.stderr}".rstrip())
+        findings.add("idl/troupe", None, f"breaks release {release.version}, which no --allow excuses here; add a new "
+                                         f"field instead of changing one:\n{result.stdout}{result.stderr}".rstrip())
 
 
 def check_schema_version(root: str, release: Release, findings: source_tree.findings) -> None:
@@ -56,7 +57,7 @@ def check_schema_version(root: str, release: Release, findings: source_tree.find
 
     old_records, records = (re.sub(r"#.*|\s", "", text) for text in read_both(STORED_RECORDS))
     old_version, version = (re.findall(r" schema_version = (\d+)", text) for text in read_both(SCHEMA_VERSION))
-    if records != old_records and version == old_version:
+    if records != old_records and not (version and int(version[0]) > int(old_version[0])):
         findings.add(STORED_RECORDS, None, f"has fields that release {release.version} would ignore; raise "
                                            "schema_version as .github/RELEASING.md describes")
 

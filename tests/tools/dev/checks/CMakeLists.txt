@@ -18,3 +18,6 @@ endforeach()
 troupe_test_checker(format clang-format-14)
 troupe_test_checker(tidy clang-tidy-14)
 troupe_test_checker(headers clang++-19)
+
+add_test(NAME check_releases_self_test COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/releases_test.py")
+troupe_configure_test(check_releases_self_test LABEL extended SECONDS 180)
