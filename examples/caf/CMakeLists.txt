@@ -10,5 +10,5 @@ target_link_libraries(caf_dictionary PRIVATE caf_api troupe::caf)
 add_executable(caf_proofread proofread.cpp)
 target_link_libraries(caf_proofread PRIVATE caf_api troupe::caf)
 
-# The programs work with CAF 0.17 and 1.1. The newer version deprecates `request` in favor of `mail`.
+# The programs work with CAF 0.17 and 1.x. The newer version deprecates `request` in favor of `mail`.
 set_property(TARGET caf_plain caf_proofread APPEND PROPERTY COMPILE_OPTIONS -Wno-deprecated-declarations)

@@ -1,6 +1,6 @@
 # Finds the core library of the C++ Actor Framework, and provides the target CAF::core.
 #
-#   find_package(CAF 0.17.6...<1.2 REQUIRED)
+#   find_package(CAF 0.17.6...<1.3 REQUIRED)
 #
 # It uses CAF's own CMake package if there is one. CAF 0.17, which Debian ships, has none. Set CAF_ROOT or
 # CMAKE_PREFIX_PATH to choose an installation.

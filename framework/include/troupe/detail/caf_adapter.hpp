@@ -35,8 +35,8 @@
 #define TROUPE_CAF_VERSION CAF_VERSION
 #endif
 
-#if TROUPE_CAF_VERSION != 1706 && TROUPE_CAF_VERSION / 100 != 101
-#error "Troupe works with CAF 0.17.6 and 1.1"
+#if TROUPE_CAF_VERSION != 1706 && TROUPE_CAF_VERSION / 100 != 101 && TROUPE_CAF_VERSION / 100 != 102
+#error "Troupe works with CAF 0.17.6, 1.1 and 1.2"
 #endif
 
 #if TROUPE_CAF_VERSION >= 10000
