@@ -131,6 +131,8 @@ void run_random_schedules(const sim_args& args) {
   table_rows fault_rows;
   for (const auto& [name, count] : summary.fired_faults) fault_rows.push_back({name, std::to_string(count)});
   std::fputs(format_columns(fault_rows).c_str(), stdout);
+  std::printf("Running nodes were declared dead %.0f times, and %.0f of these verdicts were wrong.\n",
+              summary.false_deaths, summary.wrong_deaths);
   if (!summary.failing) return void(std::printf("No invariant was violated.\n"));
   std::printf(
       "\n# %s\n"

@@ -97,6 +97,7 @@ void cluster::extend_disturbance(time_point until) {
 
 void cluster::set_faults(const std::vector<fault>& faults) {
   const bool was_disturbed = network_.is_disturbed();
+  judge_.remember(network_, now_);
   network_.set_faults(faults);
   if (network_.is_disturbed()) {
     extend_disturbance(never);
@@ -107,6 +108,14 @@ void cluster::set_faults(const std::vector<fault>& faults) {
   }
   for (std::uint32_t node = 0; node < size(); ++node)
     if (nodes_[node].is_up) checker_.set_isolated_since(node, network_.is_isolated(node) ? now_ : never);
+}
+
+void cluster::judge_death(std::uint32_t observer, std::uint32_t subject) {
+  auto responsive = running_nodes_;
+  std::erase_if(responsive, [&](std::uint32_t node) {
+    return nodes_[node].stalled_until > now_ - verdict_judge::memory;
+  });
+  stats_.wrong_deaths += judge_.is_wrong(observer, subject, responsive, network_, now_);
 }
 
 void cluster::apply_actions(std::uint32_t node, membership::actions& actions,
@@ -121,7 +130,11 @@ void cluster::apply_actions(std::uint32_t node, membership::actions& actions,
   }
   for (const auto& event : actions.events) {
     add_to_trace(event.subject.id.node.value ^ static_cast<std::uint64_t>(event.kind) << 56 ^ node);
-    if (!process.is_leaving) checker_.observe(node, event, arrival_kind, fault_context_for(node), now_);
+    if (process.is_leaving) continue;
+    const auto earlier_deaths = checker_.stats().false_deaths;
+    checker_.observe(node, event, arrival_kind, fault_context_for(node), now_);
+    if (checker_.stats().false_deaths > earlier_deaths)
+      judge_death(node, checker_.node_of(event.subject.id.node).value());
   }
   for (auto& outgoing : actions.packets) send_packet(node, outgoing);
   for (const auto& peer : actions.syncs) open_stream(node, peer, purpose::sync, {});
@@ -407,10 +420,11 @@ void cluster::block(std::uint32_t node, duration length) {
 }
 
 void cluster::stall(std::uint32_t node, time_point& until, duration length, sim_event::kind end_event) {
-  const auto& process = nodes_[node];
+  auto& process = nodes_[node];
   if (!process.is_up || until > now_) return;
   ++stats_.pauses;
   until = now_ + length;
+  process.stalled_until = std::max(process.stalled_until, until);
   extend_disturbance(until);
   queue_.push(until, {end_event, node, 0, process.generation});
 }

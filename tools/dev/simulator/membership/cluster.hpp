@@ -22,6 +22,7 @@
 #include "membership/swim/swim.hpp"
 #include "network.hpp"
 #include "traffic_policy/policy_store.hpp"
+#include "verdict_judge.hpp"
 
 namespace troupe::simulator {
 
@@ -112,6 +113,7 @@ class cluster {
   struct counters {
     std::uint64_t packets = 0, packet_bytes = 0, streams = 0, stream_bytes = 0;
     std::uint64_t pauses = 0, crashes = 0, starts = 0, restarts = 0, lost_disks = 0, leaves = 0, replays = 0;
+    std::uint64_t wrong_deaths = 0;  // see verdict_judge.hpp
     std::uint64_t socket_overflows = 0, superseded = 0, notices = 0;
     std::size_t largest_packet = 0;
     std::uint64_t events = 0;  // simulator events processed
@@ -154,6 +156,7 @@ class cluster {
     duration clock_offset{0};  // added to the node's clock
     time_point next_tick = never;
     time_point paused_until{};
+    time_point stalled_until = time_point::min();  // the end of the latest pause or block, even if it is over
     time_point uplink_free_at{};
     time_point blocked_until{};
     std::size_t buffered_bytes = 0;
@@ -226,6 +229,7 @@ class cluster {
   void stall(std::uint32_t node, time_point& until, duration length, sim_event::kind end_event);
   void resume(std::uint32_t node);
   void unblock(std::uint32_t node);
+  void judge_death(std::uint32_t observer, std::uint32_t subject);
   void drain_socket(std::uint32_t node);
   void exit_process(std::uint32_t node);
 
@@ -264,6 +268,7 @@ class cluster {
   membership::actions scratch_;
   time_point disturbed_until_{};
   bool ever_disturbed_ = false;
+  verdict_judge judge_;
   duration grace_period_{0};
   std::uint64_t trace_hash_ = 1;
   counters stats_;

@@ -101,6 +101,11 @@ bool network::is_cut(std::uint32_t from, std::uint32_t to) const {
                      [&](const link_set& links) { return links.contains(from, to); });
 }
 
+bool network::are_linked(std::uint32_t a, std::uint32_t b) const {
+  return std::max(a, b) < node_count_ && !is_cut(a, b) && !is_cut(b, a) &&
+         std::max(loss_rate_between(a, b), loss_rate_between(b, a)) < .5;
+}
+
 bool network::is_isolated(std::uint32_t node) const {
   return node < isolated_.size() && isolated_[node] != 0;
 }

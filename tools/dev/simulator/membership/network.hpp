@@ -40,6 +40,8 @@ class network {
   std::optional<duration> stream_delay(std::uint32_t from, std::uint32_t to);
 
   bool is_cut(std::uint32_t from, std::uint32_t to) const;
+  /// Returns true if both nodes exist, and most packets arrive in each direction.
+  bool are_linked(std::uint32_t a, std::uint32_t b) const;
   /// Returns true if the node cannot receive packets from any other node.
   bool is_isolated(std::uint32_t node) const;
   /// Returns true if any fault is active, or if the network loses or reorders packets even without faults.

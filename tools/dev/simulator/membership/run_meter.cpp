@@ -153,6 +153,7 @@ cluster_outcome run_meter::finish(time_point last_fault_end) {
   metrics_["false_positives"] = static_cast<double>(stats.false_positives);
   metrics_["false_positives_healthy"] = static_cast<double>(stats.false_positives_at_healthy);
   metrics_["false_deaths"] = static_cast<double>(stats.false_deaths);
+  metrics_["wrong_deaths"] = static_cast<double>(cluster_.stats().wrong_deaths);
   metrics_["false_suspicions"] = static_cast<double>(stats.false_suspicions);
   metrics_["suspicions"] = static_cast<double>(stats.own_suspicions);
   metrics_["batches_max"] = checker.max_death_batches();

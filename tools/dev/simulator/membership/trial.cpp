@@ -115,9 +115,11 @@ schedules_result run_schedules(std::uint64_t first_seed, std::uint64_t count, un
     const auto seed = first_seed + index;
     if (seed > failing_seed) return;
     const auto schedule = random_schedule(seed);
-    const auto run_outcome = run_scenario(schedule, seed);
+    auto run_outcome = run_scenario(schedule, seed);
     const std::lock_guard lock(mutex);
     ++summary.runs;
+    summary.false_deaths += run_outcome.metrics["false_deaths"];
+    summary.wrong_deaths += run_outcome.metrics["wrong_deaths"];
     for (const auto& [name, number] : run_outcome.fired_faults) summary.fired_faults[name] += number;
     if (run_outcome.first_violation && seed < failing_seed) {
       failing_seed = seed;

@@ -53,6 +53,7 @@ result<void> write_charts(const std::vector<trial_result>& results, const std::f
 
 struct schedules_result {
   std::uint64_t runs = 0;
+  double false_deaths = 0, wrong_deaths = 0;  // the sums of these metrics
   std::map<std::string, std::uint64_t> fired_faults;
   /// If any fault schedule violated an invariant, the one with the lowest random seed, reduced to a minimal
   /// scenario that still fails.
