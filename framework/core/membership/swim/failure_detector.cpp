@@ -28,6 +28,7 @@ bool failure_detector::has_many_suspects(const swim_context& context) const {
 member_record& failure_detector::set_state(member_record& subject, state new_state,
                                            const suspicion_report& report, const swim_context& context) {
   const auto node = subject.id.node;
+  if (subject.state == state::suspect && new_state == state::alive) last_refutation_ = context.now;
   auto& record = context.table.set_state(subject, new_state, report, context.random, context.now);
   suspicions_.remove(node);
   if (new_state == state::suspect)
@@ -79,20 +80,14 @@ void failure_detector::confirm(member_record& record, const suspicion_report& re
   if (propagation == propagation_mode::rebroadcast) context.broadcast(record, broadcast_priority::failure);
 }
 
-/// Only an isolated node raises new suspicions here, because it has no other evidence. Any other node hears
-/// about failures from its peers, so a member that no peer suspects is probably reachable through them.
-///
 /// The new suspicions are not broadcast: other members run their own checks, and the reports could exceed
 /// `options::max_suspicions_per_reporter`. Each suspect is still notified before it is declared dead.
-void failure_detector::mark_unresponsive(const std::vector<identity>& unresponsive, bool was_isolated,
+void failure_detector::mark_unresponsive(const std::vector<identity>& unresponsive,
                                          const swim_context& context) {
   for (const auto peer : unresponsive) {
     auto* const record = context.table.find(peer.node);
     if (record == nullptr || record->id != peer || !is_live(record->state)) continue;
-    if (record->state == state::alive) {
-      if (!was_isolated) continue;
-      raise_suspicion(*record, context);
-    }
+    if (record->state == state::alive) raise_suspicion(*record, context);
     suspicions_.set_verified(peer.node, true);
   }
 }
@@ -172,7 +167,11 @@ failure_detector::expiry_action failure_detector::decide_on_expiry(node_id node,
                                                                    : expiry_action::wait;
     }
   }
-  if (can_declare_dead(*suspicions_.find(node), isolation_state, context)) return expiry_action::declare_dead;
+  const auto& expired = *suspicions_.find(node);
+  if (can_declare_dead(expired, isolation_state, context)) {
+    const bool is_in_doubt = last_refutation_ > expired.started() && expired.recheck_count() == 0;
+    return is_in_doubt ? expiry_action::recheck : expiry_action::declare_dead;
+  }
   ++context.stats.deferred_deaths;
   return isolation_state.is_isolated() ? expiry_action::wait : expiry_action::recheck;
 }

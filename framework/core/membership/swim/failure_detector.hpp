@@ -6,6 +6,7 @@
 //   notifies the suspect again and compares member lists with another member, for as long as the maximum
 //   suspicion timeout.
 // - A node whose probes mostly fail (isolation.hpp) does not act on its own suspicions alone.
+// - If another suspect has proved to be alive, as when a partition heals, the suspect is notified once more.
 //
 // A suspicion is "verified" if a round of pings to all members (partition_check.hpp) found the member
 // unresponsive. A verified suspicion needs no second reporter. Suspicions that expire within
@@ -48,10 +49,8 @@ class failure_detector {
   /// with most of its peers within the last maximum suspicion timeout, because its own network is then the
   /// likely cause.
   void suspect(member_record& subject, const isolation& isolation_state, const swim_context& context);
-  /// Marks the suspicions of the members that did not respond to a partition check as verified. Members that
-  /// are not yet suspected become suspects only if `was_isolated` is true.
-  void mark_unresponsive(const std::vector<identity>& unresponsive, bool was_isolated,
-                         const swim_context& context);
+  /// Suspects the members that did not respond to a partition check, and marks the suspicions as verified.
+  void mark_unresponsive(const std::vector<identity>& unresponsive, const swim_context& context);
 
   /// Returns whether the member that sent `report` was healthy enough for its report to shorten a suspicion
   /// timeout or to declare a member dead.
@@ -86,6 +85,7 @@ class failure_detector {
 
   open_suspicions suspicions_;
   suspicion_rate_limiter rate_limiter_;
+  time_point last_refutation_ = time_point::min();
 };
 
 }  // namespace troupe::membership

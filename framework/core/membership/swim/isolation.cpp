@@ -7,6 +7,19 @@
 
 namespace troupe::membership {
 
+namespace {
+
+/// Asks a few random members of `helpers` to ping `target`.
+void ask_helpers(std::vector<identity> helpers, const member_record& target, std::uint64_t sequence,
+                 const swim_context& context) {
+  context.random.sample(helpers, static_cast<std::size_t>(context.settings.indirect_probes));
+  for (const auto chosen : helpers)
+    if (const auto* const helper = context.table.find(chosen.node))
+      context.request_ping(*helper, target.id, target.attributes->address, sequence);
+}
+
+}  // namespace
+
 std::size_t ping_batch_size(const swim_context& context) {
   return context.settings.max_gossip_bytes / packet_overhead_bytes;
 }
@@ -43,7 +56,9 @@ bool isolation::record_sample_acks(const swim_context& context) const {
 }
 
 std::vector<identity> isolation::run_partition_check(bool still_needed, const swim_context& context) {
-  if (partition_check_.is_sampling() && (partition_check_.is_sample_healthy() || !still_needed)) {
+  // If nobody responds, this node's own network is probably down, and a later check will tell more.
+  if (partition_check_.is_sampling() && (partition_check_.is_sample_healthy() || !still_needed ||
+                                         (!is_isolated() && partition_check_.responder_count() == 0))) {
     next_check_allowed_ = context.now + context.suspicion_timeouts().min_timeout;
     partition_check_.reset();
     return {};
@@ -55,6 +70,8 @@ std::vector<identity> isolation::run_partition_check(bool still_needed, const sw
     packet ping = context.make_ping(target);
     context.add_updates(ping, target, 0);
     ++context.stats.pings;
+    if (partition_check_.needs_helpers(target))
+      ask_helpers(partition_check_.responders(), *peer, ping.sequence, context);
     context.send(peer->attributes->address, std::move(ping));
   }
   return partition_check_.is_finished() ? finish_partition_check(context) : std::vector<identity>();

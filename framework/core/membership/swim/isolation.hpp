@@ -57,10 +57,13 @@ class isolation {
   /// Call it whenever `is_partition_check_due` returns true.
   bool record_sample_acks(const swim_context& context) const;
   /// Sends the next batch of pings. When the check ends conclusively, returns the members that have failed or
-  /// are partitioned away; otherwise returns an empty list. `still_needed` is true if this node is isolated
-  /// or suspects many members. If it is false, the check stops after its initial sample.
+  /// are partitioned away; otherwise returns an empty list. Unless it is `still_needed`, the check stops
+  /// after its initial sample.
   std::vector<identity> run_partition_check(bool still_needed, const swim_context& context);
   void receive_ack(identity peer, std::uint64_t sequence) { partition_check_.receive_ack(peer, sequence); }
+  void receive_indirect_ack(identity peer, std::uint64_t sequence) {
+    partition_check_.receive_indirect_ack(peer, sequence);
+  }
   void cancel_partition_check() { partition_check_.reset(); }
   time_point next_deadline() const { return partition_check_.next_deadline(); }
 

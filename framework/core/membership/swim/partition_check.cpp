@@ -40,18 +40,30 @@ void partition_check::begin_round(std::uint64_t first_sequence, std::vector<iden
   position_ = 0;
   round_sequence_ = first_sequence;
   if (is_finished()) return;
+  std::size_t helped = 0;
   for (auto& target : targets_) {
+    target.needs_helpers = !target.responded && ++helped <= sample_size;
     target.awaiting_control_ack = target.responded && batch.size() < sample_size;
     if (target.awaiting_control_ack) batch.push_back(target.id);
   }
   control_pings_ += batch.size();
 }
 
-void partition_check::receive_ack(identity peer, std::uint64_t sequence) {
-  if (!is_active() || sequence < check_sequence_) return;
+partition_check::target_state* partition_check::find_acked(identity peer, std::uint64_t sequence) {
+  if (!is_active() || sequence < check_sequence_) return nullptr;
   const auto found = index_.find(peer.node);
-  if (found == index_.end() || targets_[found->second].id != peer) return;
-  auto& target = targets_[found->second];
+  return found != index_.end() && targets_[found->second].id == peer ? &targets_[found->second] : nullptr;
+}
+
+void partition_check::receive_indirect_ack(identity peer, std::uint64_t sequence) {
+  const auto* const target = find_acked(peer, sequence);
+  has_indirect_ack_ |= target != nullptr && !target->responded;
+}
+
+void partition_check::receive_ack(identity peer, std::uint64_t sequence) {
+  auto* const found = find_acked(peer, sequence);
+  if (found == nullptr) return;
+  auto& target = *found;
   if (target.awaiting_control_ack && sequence >= round_sequence_) {
     target.awaiting_control_ack = false;
     ++control_acks_;
@@ -69,13 +81,21 @@ std::vector<node_id> partition_check::sample_responders() const {
 }
 
 bool partition_check::is_conclusive() const {
-  return prompt_acks_ > 0 && 10 * late_acks_ <= prompt_acks_ && 10 * control_acks_ >= 9 * control_pings_;
+  return prompt_acks_ > 0 && 10 * late_acks_ <= prompt_acks_ && 10 * control_acks_ >= 9 * control_pings_ &&
+         !has_indirect_ack_;
 }
 
 std::vector<identity> partition_check::unresponsive() const {
   std::vector<identity> peers;
   for (const auto& target : targets_)
     if (!target.responded) peers.push_back(target.id);
+  return peers;
+}
+
+std::vector<identity> partition_check::responders() const {
+  std::vector<identity> peers;
+  for (const auto& target : targets_)
+    if (target.responded) peers.push_back(target.id);
   return peers;
 }
 

@@ -3,14 +3,15 @@
 //
 // A node whose probes mostly fail assumes that it is isolated (isolation.hpp). If most of the cluster really
 // is gone, after a power failure or a partition, regular probes would be slow to reveal that and the node
-// would never trust them. So a node runs this check if it receives a message while isolated, or if more than
-// a quarter of the members are suspects:
+// would never trust them. So a node runs this check if it receives a message while isolated, if more than a
+// quarter of the members are suspects, or if the helpers of its failed probes are silent too:
 //
 // 1. Ping a small sample. If three quarters of it respond, the network has recovered or the suspicions are
 //    wrong, and the check stops.
 // 2. Ping all members that have not responded yet.
 // 3. In two more rounds, ping the unresponsive members again, along with a control group of members that did
-//    respond.
+//    respond. Also ask members that responded to ping a sample of the unresponsive ones, because only some
+//    links may have failed.
 //
 // Packet loss is random, so under loss some unresponsive members would respond in a later round and some of
 // the control group would not. If both are rare, the check is conclusive: the members that responded are the
@@ -56,6 +57,11 @@ class partition_check {
                                    duration batch_interval, time_point now);
   /// Records an ack. Acks for pings sent before the check started are ignored.
   void receive_ack(identity peer, std::uint64_t sequence);
+  /// Records that another member has reached `peer` on behalf of this node.
+  void receive_indirect_ack(identity peer, std::uint64_t sequence);
+  /// Returns true if other members should ping `peer` as well. REQUIRES: `peer` is in the last batch.
+  bool needs_helpers(identity peer) const { return targets_[index_.at(peer.node)].needs_helpers; }
+  std::vector<identity> responders() const;
 
   /// Returns true if the check has so far pinged only its initial sample of the members. In that case, the
   /// next batch of pings starts the first round over all members.
@@ -65,13 +71,14 @@ class partition_check {
   /// Returns true if enough of the sample responded that pinging the remaining members is unnecessary.
   bool is_sample_healthy() const { return 4 * sample_responders().size() >= 3 * sample_count(); }
 
-  /// Returns true once the last round of pings is over. `is_conclusive`, `responder_count` and `unresponsive`
-  /// are meaningful only then.
+  /// Returns true once the last round of pings is over. `is_conclusive` and `unresponsive` are meaningful
+  /// only then.
   bool is_finished() const { return stage_ == stage::finished; }
   /// Returns true if packet loss cannot explain the unresponsive members. That requires all of the following:
   /// - Some members responded in the first round.
   /// - At most a tenth as many responded only in a later round.
   /// - At least 90% of the repeat pings to members that had already responded were acknowledged.
+  /// - No other member has reached one that this node cannot.
   bool is_conclusive() const;
   std::size_t responder_count() const { return prompt_acks_ + late_acks_; }
   std::vector<identity> unresponsive() const;
@@ -90,8 +97,11 @@ class partition_check {
     identity id;
     bool responded = false;
     bool awaiting_control_ack = false;  // responded earlier, was pinged again, and has not acked yet
+    bool needs_helpers = false;
   };
 
+  /// Returns null unless the ack answers a ping of this check.
+  target_state* find_acked(identity peer, std::uint64_t sequence);
   void begin_round(std::uint64_t first_sequence, std::vector<identity>& batch);
 
   stage stage_ = stage::idle;
@@ -105,6 +115,7 @@ class partition_check {
   /// How many members responded in the first round, and how many only in a later round.
   std::size_t prompt_acks_ = 0, late_acks_ = 0;
   std::size_t control_pings_ = 0, control_acks_ = 0;
+  bool has_indirect_ack_ = false;
 };
 
 }  // namespace troupe::membership

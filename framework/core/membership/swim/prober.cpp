@@ -79,13 +79,8 @@ void prober::start_indirect_probes(const swim_context& context) {
   const auto max_helpers = static_cast<std::size_t>(context.settings.indirect_probes);
   probe_->pending_helpers = context.pick_live(max_helpers, probe_->target.node);
   probe_->helper_count = probe_->pending_helpers.size();
-  for (const auto node : probe_->pending_helpers) {
-    const auto& helper = *context.table.find(node);
-    packet request = context.make_packet(packet_kind::ping_request, probe_->target, probe_->sequence);
-    request.target_address = probe_->address;
-    ++context.stats.indirect;
-    context.send_with_updates(helper.id, helper.attributes->address, std::move(request));
-  }
+  for (const auto node : probe_->pending_helpers)
+    context.request_ping(*context.table.find(node), probe_->target, probe_->address, probe_->sequence);
   ++context.stats.tcp_fallback_pings;
   context.out.tcp_pings.push_back({probe_->target, probe_->address});
 }

@@ -170,8 +170,7 @@ void swim::run_timers(const swim_context& context) {
   seeds_.tick(context);
   if (const auto probe = prober_.tick(context)) on_probe_result(*probe, context);
   prober_.start_next_probe(failure_detector_.suspicions(), context);
-  if (failure_detector_.has_many_suspects(context) && !isolation_.is_isolated())
-    isolation_.start_partition_check(context);
+  if (may_have_lost_many(context) && !isolation_.is_isolated()) isolation_.start_partition_check(context);
   if (isolation_.is_partition_check_due(context.now)) run_partition_check(context);
   indirect_probes_.tick(context);
   for (const auto node : failure_detector_.tick(isolation_, context)) prober_.cancel(node);
@@ -232,12 +231,14 @@ void swim::on_probe_result(const probe_result& probe, const swim_context& contex
     // Each peer that was asked to ping the target and sent neither an ack nor a nack suggests a problem with
     // this node's own network.
     health_.adjust(probe.helper_count > 0 ? static_cast<int>(probe.missed_nacks) : 1);
+    has_silent_helpers_ = probe.missed_nacks > 0;
     auto* const record = table_.find(node);
     if (record != nullptr && record->id == probe.target)
       failure_detector_.suspect(*record, isolation_, context);
     return;
   }
   health_.adjust(-1);
+  if (health_.value() == 0) has_silent_helpers_ = false;
 }
 
 // --- Isolation -------------------------------------------------------------------------------------
@@ -270,16 +271,25 @@ void swim::end_isolation(const swim_context& context) {
   prober_.start_next_by(context.now + settings_.probe_interval);
 }
 
+/// Helpers that have failed together with a probe's target lower this node's health, just as a problem of its
+/// own would. Only a partition check can tell.
+bool swim::may_have_lost_many(const swim_context& context) const {
+  return failure_detector_.has_many_suspects(context) || (has_silent_helpers_ && health_.value() >= 2);
+}
+
 void swim::run_partition_check(const swim_context& context) {
   if (isolation_.record_sample_acks(context)) update_isolation(context);
-  const auto unresponsive = isolation_.run_partition_check(
-      isolation_.is_isolated() || failure_detector_.has_many_suspects(context), context);
+  const auto unresponsive =
+      isolation_.run_partition_check(isolation_.is_isolated() || may_have_lost_many(context), context);
   if (unresponsive.empty()) return;
-  const bool was_isolated = isolation_.is_isolated();
-  if (was_isolated) end_isolation(context);
+  if (isolation_.is_isolated()) end_isolation(context);
   probe_history_.clear_targets();
   health_.reset();
-  failure_detector_.mark_unresponsive(unresponsive, was_isolated, context);
+  has_silent_helpers_ = false;
+  failure_detector_.mark_unresponsive(unresponsive, context);
+  // The current probe was slowed by the poor health, and a death needs a recent successful one.
+  prober_.cancel();
+  prober_.start_next_by(context.now);
 }
 
 void swim::release_events(const swim_context& context) {
@@ -470,6 +480,8 @@ void swim::receive_ack(const packet& incoming, const endpoint& reply_to, const s
   const bool is_from_target = incoming.from == incoming.target;
   if (is_from_target && incoming.sequence < next_sequence_)
     isolation_.receive_ack(incoming.from, incoming.sequence);
+  else if (incoming.sequence < next_sequence_)
+    isolation_.receive_indirect_ack(incoming.target, incoming.sequence);
   const auto probe = prober_.receive_ack(incoming, context);
   if (!probe) return;
   if (is_from_target) sync_schedule_.compare_digest(incoming.digest, reply_to, context);

@@ -181,6 +181,7 @@ class swim {
   void on_probe_result(const probe_result& probe, const swim_context& context);
   void update_isolation(const swim_context& context);
   void end_isolation(const swim_context& context);
+  bool may_have_lost_many(const swim_context& context) const;
   void run_partition_check(const swim_context& context);
   void reap_departed(const swim_context& context);
   void release_events(const swim_context& context);
@@ -226,6 +227,7 @@ class swim {
   time_point next_reap_;
   probe_history probe_history_;
   membership::local_health health_;
+  bool has_silent_helpers_ = false;  // a helper of the last failed probe sent no nack
   gossiper gossip_;
   event_batch events_;
   counters stats_;

@@ -42,6 +42,14 @@ void swim_context::add_updates(packet& outgoing, const identity& receiver, std::
     gossip.broadcasts().append_pending(max_bytes - used_bytes, receiver.node, outgoing.updates);
 }
 
+void swim_context::request_ping(const member_record& helper, const identity& target, const endpoint& address,
+                                std::uint64_t sequence) const {
+  packet request = make_packet(packet_kind::ping_request, target, sequence);
+  request.target_address = address;
+  ++stats.indirect;
+  send_with_updates(helper.id, helper.attributes->address, std::move(request));
+}
+
 void swim_context::notify_subject(update notice, piggyback extra) const {
   packet ping = make_ping(notice.subject);
   const auto address = notice.attributes->address;

@@ -78,6 +78,9 @@ struct swim_context {
   void send(const endpoint& destination, packet&& outgoing) const {
     out.packets.push_back({destination, std::move(outgoing)});
   }
+  /// Asks `helper` to ping `target` at `address`, and to forward the ack with the number `sequence`.
+  void request_ping(const member_record& helper, const identity& target, const endpoint& address,
+                    std::uint64_t sequence) const;
   /// Sends `notice`, which states that a member is suspect or dead, to that member so that it can refute it.
   /// The notice travels in an extra ping whose ack is not awaited.
   void notify_subject(update notice, piggyback extra) const;

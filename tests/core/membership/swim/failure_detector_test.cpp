@@ -86,17 +86,33 @@ TEST_CASE("a node retracts only the suspicions that no other member has reported
   CHECK(env.take_events() == event_kinds{event_kind::refuted});
 }
 
-TEST_CASE("a partition check verifies open suspicions and raises new ones only after isolation") {
+TEST_CASE("a partition check verifies open suspicions and raises new ones") {
   component_fixture env;
   env.add_peers(9);
   failure_detector detector(env.settings);
   report_suspect(detector, env, 2, {3});
-  detector.mark_unresponsive({identity_of(2), identity_of(4), identity_of(5, 9), identity_of(77)}, false,
+  detector.mark_unresponsive({identity_of(2), identity_of(4), identity_of(5, 9), identity_of(77)},
                              env.context());
   CHECK(detector.suspicions().is_verified({2}));
-  CHECK(env.state_of(4) == state::alive);
-  detector.mark_unresponsive({identity_of(4)}, true, env.context());
   CHECK(detector.suspicions().is_verified({4}));
+  CHECK(env.state_of(5) == state::alive);
+}
+
+TEST_CASE("a suspect is notified once more if another one has proved to be alive") {
+  component_fixture env;
+  env.add_peers(9);
+  env.settings.death_batch_window = 0s;
+  failure_detector detector(env.settings);
+  report_suspect(detector, env, 2, {3, 4, 5, 6});
+  report_suspect(detector, env, 7, {3, 4, 5, 6});
+  env.now += suspicion_bounds_for(env.settings, 9).min_timeout;
+  env.record_probes(3, 6);
+  detector.set_state(*env.table.find({7}), state::alive, {}, env.context());
+  CHECK(detector.tick({}, env.context()).empty());
+  CHECK(sent_packets(env.take_actions(), packet_kind::ping).size() == 1);
+  env.now += env.settings.probe_interval;
+  env.record_probes(3, 6);
+  CHECK(detector.tick({}, env.context()) == std::vector<node_id>{{2}});
 }
 
 TEST_CASE("an expired suspicion becomes a death only with several reporters and no recent contact") {

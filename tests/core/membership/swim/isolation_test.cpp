@@ -173,7 +173,7 @@ TEST_CASE("a survivor of a mass failure soon declares the others dead after noti
   // Node 200 must be among the nodes that still respond, because `swim_fixture::digest` keeps sending pings
   // that claim to come from it.
   const auto responds = [](std::uint64_t peer) { return peer <= 9 || peer == 200; };
-  env.run(60s, responds);
+  env.run(60s, no_responses);
   REQUIRE(env.node.is_isolated());
   env.ping(9);
   env.run(20s, responds);
@@ -190,6 +190,17 @@ TEST_CASE("a survivor of a mass failure soon declares the others dead after noti
         notice && notice->state == state::suspect)
       notified.insert(ping.target.node.value);
   CHECK(notified.size() >= 190);
+}
+
+TEST_CASE("a survivor whose helpers are silent does not wait for the isolation") {
+  swim_fixture env;
+  env.add_peers(30);
+  env.run(30s);
+  const auto responds = [](std::uint64_t peer) { return peer <= 10; };
+  env.run(suspicion_bounds_for(env.settings, 30).min_timeout + 10s, responds);
+  CHECK(env.node.stats().isolations == 0);
+  for (std::uint64_t peer = 2; peer <= 30; ++peer)
+    CHECK(env.state_of(peer) == (responds(peer) ? state::alive : state::dead));
 }
 
 TEST_CASE("a node with heavy packet loss runs partition checks but declares no deaths") {
@@ -223,13 +234,19 @@ TEST_CASE("a large number of suspects triggers a partition check that soon confi
     CHECK(env.state_of(peer) == (responds(peer) ? state::alive : state::dead));
 }
 
-TEST_CASE("a partition check on a connected node does not declare unsuspected members dead") {
+TEST_CASE("a partition check suspects nobody if other members reach those that this node cannot") {
   swim_fixture env;
   suspect_half(env);
-  env.run(suspicion_bounds_for(env.settings, 100).min_timeout + 5s,
-          [](std::uint64_t peer) { return peer <= 45; });
-  for (std::uint64_t peer = 46; peer <= 50; ++peer) CHECK(env.state_of(peer) != state::dead);
-  for (std::uint64_t peer = 51; peer <= 100; ++peer) CHECK(env.state_of(peer) == state::dead);
+  for (int step = 0; step < 150; ++step) {
+    env.run(100ms, [](std::uint64_t peer) { return peer <= 45; });
+    for (const auto& request : sent_packets(env.take_actions(), packet_kind::ping_request)) {
+      auto forwarded = env.make_packet(2, packet_kind::ack);
+      forwarded.target = request.target;
+      forwarded.sequence = request.sequence;
+      env.receive(forwarded);
+    }
+  }
+  for (std::uint64_t peer = 46; peer <= 50; ++peer) CHECK(env.state_of(peer) == state::alive);
 }
 
 TEST_CASE("no full partition check runs for false suspicions or a single reporter or if disabled") {
@@ -245,7 +262,7 @@ TEST_CASE("no full partition check runs for false suspicions or a single reporte
   single_reporter.take_actions();
   for (std::uint64_t peer = 51; peer <= 100; ++peer)
     single_reporter.gossip(2, {make_report(peer, state::suspect, 2)});
-  single_reporter.run(2s, no_responses);
+  single_reporter.run(2s);
   CHECK(sent_packets(single_reporter.out, packet_kind::ping).size() < partition_check::sample_size);
 
   auto settings = swim_fixture::test_options();
@@ -278,7 +295,7 @@ TEST_CASE("the result of a partition check is discarded after evidence to the co
   const auto run_until_suspected = [&](swim_fixture& env) {
     env.add_peers(200);
     env.run(30s);
-    env.run(60s, responds);
+    env.run(60s, no_responses);
     REQUIRE(env.node.is_isolated());
     env.ping(9);
     while (env.state_of(100) != state::suspect) env.run(100ms, responds);

@@ -17,7 +17,9 @@ bool verdict_judge::is_wrong(std::uint32_t observer, std::uint32_t subject,
                         return state.first < now - memory || state.second.are_linked(a, b);
                       }));
   };
-  if (std::ranges::count(responsive, subject) == 0) return false;
+  // An observer that resumes from a pause first reads the verdicts of the time in between.
+  if (std::ranges::count(responsive, subject) == 0 || std::ranges::count(responsive, observer) == 0)
+    return false;
   std::size_t neighbors = 0;
   bool has_path = false;
   for (const auto node : responsive) {
