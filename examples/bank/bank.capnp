@@ -4,7 +4,7 @@ using Cxx = import "/capnp/c++.capnp";
 using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("bank");
 
-interface Account $Troupe.service("bank.Account") $Troupe.virtualActor $Troupe.timeout("10s") {
+interface Account $Troupe.service("bank.Account") $Troupe.virtualActor {
   struct State {
     balance @0 :Int64;
     openedWith @1 :Int64;

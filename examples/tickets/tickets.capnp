@@ -10,7 +10,7 @@ struct SeatChange { position @0 :UInt64 $Troupe.position; seat @1 :Text; status 
 struct Hold { seats @0 :List(Text); }
 struct SeatsTaken { seats @0 :List(Text); }
 
-interface Event $Troupe.service("tickets.Event") $Troupe.virtualActor $Troupe.timeout("15s") {
+interface Event $Troupe.service("tickets.Event") $Troupe.virtualActor {
   struct State {
     centsPerSeat @0 :UInt32;
     seats @1 :Troupe.StateMap(Text, Seat);
@@ -36,7 +36,7 @@ interface Event $Troupe.service("tickets.Event") $Troupe.virtualActor $Troupe.ti
 
 enum Status { none @0; held @1; charging @2; selling @3; paid @4; refunding @5; refunded @6; declined @7; expired @8; }
 
-interface Order $Troupe.service("tickets.Order") $Troupe.virtualActor $Troupe.timeout("15s") {
+interface Order $Troupe.service("tickets.Order") $Troupe.virtualActor {
   struct State {
     status @0 :Status;
     user @1 :Text;

@@ -60,7 +60,8 @@ annotation interleave @0xa7d04be1953c6f28 (method) :Void;
 
 annotation timeout @0xf4b1ac4fb6a3b2c1 (interface, method) :Text;
 # The timeout for the whole call, including retries, if the caller does not set one. The value is a number with a
-# unit, such as "300ms" or "1.5s". The default is "1s". See framework/docs/guides/timeouts.md.
+# unit, such as "300ms" or "1.5s". The default is "1s", or "15s" for a virtual actor. See
+# framework/docs/guides/timeouts.md.
 
 enum Idempotency {
   # Determines whether a call may be retried if an earlier attempt might have been executed.

@@ -10,6 +10,6 @@ struct Alert {
   celsius @1 :Int32;
 }
 
-interface Sensor $Troupe.service("docs.Sensor") $Troupe.virtualActor $Troupe.timeout("10s") {
+interface Sensor $Troupe.service("docs.Sensor") $Troupe.virtualActor {
   record @0 (sensor :Text $Troupe.affinityKey, celsius :Int32) -> ();
 }

@@ -5,7 +5,7 @@ using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("guides::game");
 
-interface Room $Troupe.service("game.Room") $Troupe.virtualActor $Troupe.timeout("10s") {
+interface Room $Troupe.service("game.Room") $Troupe.virtualActor {
   join @0 (room :Text $Troupe.affinityKey, user :Text) -> ();
   leave @1 (room :Text $Troupe.affinityKey, user :Text) -> ();
   post @2 (room :Text $Troupe.affinityKey, text :Text) -> (position :UInt64) $Troupe.allow("user:*");
@@ -28,7 +28,7 @@ struct Post {
   text @1 :Text;
 }
 
-interface Leaderboard $Troupe.service("game.Leaderboard") $Troupe.virtualActor $Troupe.timeout("10s") {
+interface Leaderboard $Troupe.service("game.Leaderboard") $Troupe.virtualActor {
   award @0 (board :Text $Troupe.affinityKey, player :Text, points :UInt32) -> (rank :UInt64);
   total @1 (board :Text $Troupe.affinityKey) -> (points :UInt64) $Troupe.idempotency(readOnly);
 
@@ -38,7 +38,7 @@ interface Leaderboard $Troupe.service("game.Leaderboard") $Troupe.virtualActor $
   }
 }
 
-interface Lobby $Troupe.service("game.Lobby") $Troupe.virtualActor $Troupe.timeout("10s") {
+interface Lobby $Troupe.service("game.Lobby") $Troupe.virtualActor {
   enter @0 (lobby :Text $Troupe.affinityKey, player :Text) -> ();
   watch @1 (lobby :Text $Troupe.affinityKey, after :UInt64 $Troupe.resumeAfter) -> (updates :Troupe.Stream(Presence))
       $Troupe.idempotency(readOnly);

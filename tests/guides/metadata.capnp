@@ -24,7 +24,7 @@ interface Library $Troupe.service("town.Library") $Troupe.expose(true) {
   # Calls `find`, and fails with its error.
 }
 
-interface Loans $Troupe.service("town.Loans") $Troupe.virtualActor $Troupe.timeout("10s") {
+interface Loans $Troupe.service("town.Loans") $Troupe.virtualActor {
   borrow @0 (reader :Text $Troupe.affinityKey) -> ();
 }
 

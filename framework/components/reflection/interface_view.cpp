@@ -240,7 +240,9 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
     method.info.interface_id = interface_node.getId();
     method.info.ordinal = declared.getOrdinal();
     // Ignore annotation values that cannot be parsed, because a newer version may have written them.
-    method.info.traits = wire::read_traits(interface_node.getAnnotations(), proto.getAnnotations()).traits;
+    method.info.traits = wire::read_traits(interface_node.getAnnotations(), proto.getAnnotations(),
+                                           policy_ == rpc::owner_policy)
+                             .traits;
     method.is_read_only = method.info.traits.idempotency == rpc::idempotency::read_only;
     method.info.policy = policy_;
     method.info.layout = proto_layout::layout_of(declared);

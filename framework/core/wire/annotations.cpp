@@ -231,8 +231,11 @@ std::optional<map_fields> map_of(capnp::Type type) {
   return is_key ? std::optional(fields) : std::nullopt;
 }
 
-parsed_traits read_traits(annotation_list interface_annotations, annotation_list method_annotations) {
+parsed_traits read_traits(annotation_list interface_annotations, annotation_list method_annotations,
+                          bool is_virtual_actor) {
   parsed_traits parsed;
+  // An actor's call must outlast the failover of its owner.
+  if (is_virtual_actor) parsed.traits.timeout = 15s;
   apply_annotations(interface_annotations, parsed.traits, parsed.interface_errors);
   apply_annotations(method_annotations, parsed.traits, parsed.method_errors);
   if (const auto status = rpc::validate(parsed.traits); !status)

@@ -144,6 +144,7 @@ struct parsed_traits {
   std::vector<std::string> interface_errors;
   std::vector<std::string> method_errors;
 };
-parsed_traits read_traits(annotation_list interface_annotations, annotation_list method_annotations);
+parsed_traits read_traits(annotation_list interface_annotations, annotation_list method_annotations,
+                          bool is_virtual_actor = false);
 
 }  // namespace troupe::wire

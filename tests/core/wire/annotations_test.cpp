@@ -98,6 +98,8 @@ TEST_CASE("a method annotation overrides an interface annotation which overrides
                                                 .criticality = rpc::criticality::sheddable,
                                                 .timeout = 250us});
   CHECK(read_traits(annotation_builder().list(), annotation_builder().list()).traits == rpc::method_traits());
+  CHECK(read_traits({}, {}, true).traits.timeout == 15s);  // of a virtual actor
+  CHECK(read_traits(interface.list(), {}, true).traits.timeout == 2min);
   for (const auto& parsed : {inherited, overridden}) {
     CHECK(parsed.interface_errors.empty());
     CHECK(parsed.method_errors.empty());

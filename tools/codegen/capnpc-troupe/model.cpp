@@ -293,7 +293,8 @@ class schema_reader {
     if (const auto keys = keys_.find(loader_.get(proto.getParamStructType()).asStruct());
         service.is_virtual() && !keys.empty())
       read_actor_key(keys.front(), value_names_, parsed, service);
-    const auto declared = wire::read_traits(owner.getAnnotations(), proto.getAnnotations());
+    const auto declared =
+        wire::read_traits(owner.getAnnotations(), proto.getAnnotations(), service.is_virtual());
     for (const auto& problem : declared.method_errors) report(decl.file, decl.path, problem);
     parsed.traits = declared.traits;
     if (parsed.result_item.empty() && has(proto.getAnnotations(), rpc::stream_idle_timeout_annotation))
