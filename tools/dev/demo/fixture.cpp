@@ -53,9 +53,12 @@ result<std::unique_ptr<fixture>> fixture::start(const settings& config) {
                  "cannot create a temporary directory; check that TMPDIR or /tmp is writable"};
   // Make each shard replica write the clicks that it executes to a journal file, so that the final check for
   // duplicates also covers replicas that were killed.
-  for (auto& group : file->groups)
+  for (auto& group : file->groups) {
     if (group.name.starts_with("shard"))
       group.arguments.insert(group.arguments.end(), {"--journal", directory.string()});
+    // With four replicas, a caller that has lost half of them must find out which are left.
+    if (group.name == "shard1") group.replicas = 4;
+  }
   file->groups.push_back(
       {.name = "ticker",
        .program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "feed_ticker",

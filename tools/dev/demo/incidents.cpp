@@ -1,6 +1,7 @@
 #include "incidents.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstdio>
 #include <local_cluster/readiness.hpp>
@@ -85,27 +86,36 @@ result<incident> kill_replica(fixture& env, duration length) {
   return tracker.finish();
 }
 
-result<incident> freeze_replica(fixture& env, duration length) {
-  incident_tracker tracker(env, "freeze", "SIGSTOP to shard1-2, then SIGCONT");
-  if (const auto status = env.cluster().pause("shard1-2"); !status) return status.error();
-  tracker.record().avoided_after =
-      tracker.time_until(length, [&] { return env.view_from_fronts("search.Shard.1", "shard1-2").avoided; });
+result<incident> freeze_half(fixture& env, duration length) {
+  const std::array<std::string, 2> frozen = {"shard1-2", "shard1-4"};
+  const auto for_both = [&](auto condition) {
+    return [&frozen, condition] { return std::ranges::all_of(frozen, condition); };
+  };
+  const auto bytes_sent = [&] { return env.bytes_sent_to(frozen[0]) + env.bytes_sent_to(frozen[1]); };
+  incident_tracker tracker(env, "freeze", "SIGSTOP to two of shard1's four replicas, then SIGCONT");
+  for (const auto& node : frozen)
+    if (const auto status = env.cluster().pause(node); !status) return status.error();
+  tracker.record().avoided_after = tracker.time_until(
+      length,
+      for_both([&](const auto& node) { return env.view_from_fronts("search.Shard.1", node).avoided; }));
   tracker.sleep_until(std::chrono::seconds(1));
-  const auto sent_early = env.bytes_sent_to("shard1-2");
-  tracker.record().dead_after =
-      tracker.time_until(length, [&] { return env.member_state("shard1-2") == "dead"; });
+  const auto sent_early = bytes_sent();
+  tracker.record().dead_after = tracker.time_until(
+      length, for_both([&](const auto& node) { return env.member_state(node) == "dead"; }));
   tracker.sleep_until(length * 3 / 4);
-  const auto sent_total = env.bytes_sent_to("shard1-2");
+  const auto sent_total = bytes_sent();
   // `bytes_sent_to` counts only open connections, so its total decreases if the frontends have disconnected
-  // from the node after it was declared dead. Report 0 in that case.
+  // from the nodes after they were declared dead. Report 0 in that case.
   tracker.record().late_bytes_sent = sent_total > sent_early ? sent_total - sent_early : 0;
   const auto resumed_at = tracker.elapsed();
-  if (const auto status = env.cluster().resume("shard1-2"); !status) return status.error();
-  const auto serving_at = tracker.time_until(resumed_at + start_timeout,
-                                             [&] { return is_serving(env, "search.Shard.1", "shard1-2"); });
+  for (const auto& node : frozen)
+    if (const auto status = env.cluster().resume(node); !status) return status.error();
+  const auto serving_at =
+      tracker.time_until(resumed_at + start_timeout,
+                         for_both([&](const auto& node) { return is_serving(env, "search.Shard.1", node); }));
   if (serving_at) tracker.record().serving_after = *serving_at - resumed_at;
   tracker.record().note =
-      "it was sent " + std::to_string(*tracker.record().late_bytes_sent) + " bytes after the first second";
+      "they were sent " + std::to_string(*tracker.record().late_bytes_sent) + " bytes after the first second";
   return tracker.finish();
 }
 
@@ -186,7 +196,7 @@ result<std::vector<incident>> run_incidents(fixture& env, duration length, const
   };
   constexpr scenario scenarios[] = {
       {"killing a replica (SIGKILL)", kill_replica},
-      {"freezing a replica (SIGSTOP)", freeze_replica},
+      {"freezing half of a service's replicas at once (SIGSTOP)", freeze_half},
       {"adding a replica", add_replica},
       {"slowing down a replica", slow_down_replica},
       {"restarting a replica", restart_replica},
