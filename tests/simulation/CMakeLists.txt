@@ -39,6 +39,13 @@ troupe_add_test(call_graph
   LABEL long SECONDS 900)
 troupe_add_idl(troupe_test_call_graph call_graph.capnp)
 
+# Failover from many lost replicas, with real nodes in virtual time.
+troupe_add_test(failover
+  SOURCES failover_test.cpp
+  LINKS troupe_static_testing
+  LABEL simulation SECONDS 300)
+troupe_add_idl(troupe_test_failover failover.capnp)
+
 # Each scenario is a test of its thresholds. The quick ones use all seeds, and the others only the first.
 set(quick_scenarios
   cold_start control criticality dead_method first_responses frozen goodput greedy hot_key metastability proxies

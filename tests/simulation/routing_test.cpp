@@ -148,7 +148,7 @@ class routing_simulation {
       replica& server = replicas[i];
       server.missed_keepalives = server.frozen ? server.missed_keepalives + 1 : 0;
       if (!server.frozen) {
-        core_.on_frame_received(id_of(i), now);
+        core_.on_pong(id_of(i), now);
       } else if (server.missed_keepalives == 3) {
         core_.on_keepalive_timeout(id_of(i), now, out_);
       }
@@ -180,6 +180,10 @@ class routing_simulation {
                        [this, index = static_cast<std::uint32_t>(probe_request->to.value - 10)] {
                          respond_to_probe(index);
                        });
+      } else if (const auto* pinged = std::get_if<ping>(&next_action)) {
+        schedule_after(2 * one_way_latency, [this, node = pinged->to] {
+          if (!replicas[node.value - 10].frozen) core_.on_pong(node, now);
+        });
       }
     }
     out_.clear();

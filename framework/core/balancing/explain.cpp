@@ -46,6 +46,7 @@ std::string exclusion_reason_of(const replica_table& table, replica_index i,
       reason += " (ejection ignored because more than half of the replicas are ejected)";
     return reason;
   }
+  if (table.has_flag(i, health_flag::silent)) return "unresponsive: the response to a ping is late";
   if (table.has_flag(i, health_flag::draining))
     return "draining: the node is shutting down, or the service is not ready";
   return {};

@@ -11,7 +11,7 @@ namespace troupe::balancing {
 inline constexpr std::size_t distance_count = 4;
 
 /// Bit flags that describe the state of a replica. `unreachable` and `absent` exclude it from picks.
-/// `draining`, `unresponsive` and `suspected` make it less preferred.
+/// `draining`, `unresponsive`, `silent` and `suspected` make it less preferred.
 enum class health_flag : std::uint8_t {
   unreachable = 1,        // there is no connection, or it cannot accept more calls
   absent = 2,             // no replica currently has this index
@@ -20,6 +20,7 @@ enum class health_flag : std::uint8_t {
   suspected = 16,         // the node is suspected of having failed; adds a score penalty
   outside_aperture = 32,  // not among the replicas that this router connects to; for diagnostics
   no_load_probes = 64,    // on the caller's own node, so it gets no load probes; no effect on picks
+  silent = 128,           // the answer to a ping is late
 };
 
 /// The replica that was picked, and the estimates behind that choice.

@@ -69,7 +69,7 @@ void score_cache::rebuild(const replica_estimates& estimates, const ejection_sta
 void filter_eligible(const replica_estimates& estimates, const pick_args& args,
                      std::vector<replica_index>& eligible) {
   // Only the replicas with the lowest penalty are eligible. Its two lowest bits hold the `version_fit`.
-  enum : unsigned { ejected = 4, tried = 8, standby = 16, draining = 32 };
+  enum : unsigned { silent = 4, ejected = 8, tried = 16, standby = 32, draining = 64 };
   bool has_regular_replica = false;  // one that is reachable, and neither on standby nor draining
   unsigned min_penalty = ~0u;
   eligible.clear();
@@ -87,6 +87,7 @@ void filter_eligible(const replica_estimates& estimates, const pick_args& args,
       penalty |= tried;
     }
     if (estimates.is_ejected(i)) penalty |= ejected;
+    if (table.has_flag(i, health_flag::silent)) penalty |= silent;
     if (penalty > min_penalty) return;
     if (penalty < min_penalty) eligible.clear();
     min_penalty = penalty;

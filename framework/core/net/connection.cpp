@@ -113,7 +113,7 @@ void connection::read_some() {
     received_bytes_ += read_result.bytes;
     loop_.record_received(read_result.bytes);
     const auto committed = splitter_.commit(read_result.bytes, frames_);
-    if (!frames_.empty() && !(loop_.has_faults() && loop_.faults().hold(*this, frames_))) deliver(frames_);
+    if (!loop_.has_faults() || !loop_.faults().hold(*this, frames_)) deliver(frames_, received_bytes_);
     frames_.clear();
     if (!committed) return close_on_framing_error(committed.error());
     report_partial_input();

@@ -7,6 +7,7 @@
 // thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -89,8 +90,12 @@ class connection final : public watched_fd {
   /// Reads any input that the transport buffered while reading was paused, and then writes queued output.
   /// Called by `event_loop::flush`, after the current event has been handled.
   void run_deferred_io();
-  /// Passes received frames to the owner. The fault injector also calls this for frames that it has delayed.
-  void deliver(std::vector<wire::frame>& frames) { owner_.on_frames(*this, frames); }
+  /// Passes the frames that arrived until `received_bytes` was `end_offset` to the owner. The fault injector
+  /// also calls this for frames that it has delayed.
+  void deliver(std::vector<wire::frame>& frames, std::uint64_t end_offset) {
+    delivered_bytes_ = std::max(delivered_bytes_, end_offset);
+    if (!frames.empty()) owner_.on_frames(*this, frames);
+  }
   void close(const std::string& reason);
 
   /// How the peer authenticated. Returns `none` before `on_open`.
@@ -134,6 +139,8 @@ class connection final : public watched_fd {
   std::size_t queued_bytes() const { return buffered_bytes() + large_messages_.bytes() + streams_.bytes(); }
   std::uint64_t sent_bytes() const { return sent_bytes_; }
   std::uint64_t received_bytes() const { return received_bytes_; }
+  /// Like `received_bytes`, but without those that an injected fault holds back. Use it to judge liveness.
+  std::uint64_t delivered_bytes() const { return delivered_bytes_; }
   /// When the most recently read bytes reached this machine; see `transport_socket::arrival_time`. Valid
   /// during `on_frames`.
   duration arrival_time() const { return transport_->arrival_time(); }
@@ -202,7 +209,7 @@ class connection final : public watched_fd {
   std::vector<std::byte> output_;
   std::size_t written_ = 0;
   std::uint64_t sent_bytes_ = 0;
-  std::uint64_t received_bytes_ = 0;
+  std::uint64_t received_bytes_ = 0, delivered_bytes_ = 0;
   struct {
     std::size_t partial_input = 0, output_held = 0;
   } reported_;  // The byte counts last reported to the owner.

@@ -61,8 +61,10 @@ network_fault_injector::held_connection* network_fault_injector::find(const conn
 // --- Holding -------------------------------------------------------------------------------------------
 
 bool network_fault_injector::hold(connection& conn, std::vector<wire::frame>& frames) {
-  if (conn.peer_name.empty() && !faults_.empty()) conn.peer_name = name_in_hello(frames.front());
+  if (conn.peer_name.empty() && !faults_.empty() && !frames.empty())
+    conn.peer_name = name_in_hello(frames.front());
   const auto fault = fault_for(conn.peer_name, conn.peer());
+  if (frames.empty()) return fault.is_cut();  // Part of a large frame shows that a slow peer is alive.
   auto due = now() + fault.delay;
   for (auto wait = min_retransmit_timeout;
        !fault.is_cut() && wait < max_retransmit_timeout && should_drop(fault); wait *= 2)
@@ -124,11 +126,11 @@ void network_fault_injector::deliver_due() {
     const auto held = std::find_if(connections_.begin(), connections_.end(), is_due);
     if (held == connections_.end()) return update_timer();
     auto& conn = *held->conn;
-    auto frames = std::move(held->batches.front().frames);
+    auto due = std::move(held->batches.front());
     held->batches.pop_front();
     if (std::exchange(held->is_paused, false)) conn.resume_reading();
     if (held->batches.empty()) connections_.erase(held);
-    conn.deliver(frames);
+    conn.deliver(due.frames, due.end_offset);
   }
 }
 

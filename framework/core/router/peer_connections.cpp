@@ -231,7 +231,7 @@ result<void> peer_connections::read_frame(peer& remote, wire::frame&& frame, tim
     return listener_.on_response(remote.id, std::move(*opened), now);
   if ((kind == wire::frame_kind::item || kind == wire::frame_kind::credit) && remote.is_established)
     return listener_.on_stream_message(remote.id, std::move(*opened));
-  if (kind == wire::frame_kind::pong) return {};  // already counted as keepalive activity
+  if (kind == wire::frame_kind::pong) return listener_.on_pong(remote.id, now), result<void>{};
   if (!remote.is_established) return complete_handshake(remote, message, now), result<void>{};
   if (kind == wire::frame_kind::load_response)
     listener_.on_load_response(remote.id, wire::read_load_response(message), now);
@@ -328,7 +328,7 @@ result<void> peer_connections::switch_to_replacement(peer& remote, wire::frame w
   remote.max_message_size = negotiated->first.max_message_size;
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
   remote.renewal = link_renewal(remaining_validity(*remote.connection), random_.between(.9, 1));
-  listener_.on_activity(remote.id, now);
+  listener_.on_pong(remote.id, now);
   // A silent connection stays open in case it recovers, but streams that can be resumed leave it at once.
   listener_.on_connection_replaced(remote.id, attempts, is_silent ? duration::zero() : time_left, now);
   if (was_congested) listener_.on_congestion(remote.id, congestion::cleared, now);
@@ -417,7 +417,7 @@ bool peer_connections::liveness::update(const net::connection& connection, durat
                                         time_point now) {
   // Progress on a large message in either direction shows that the peer is alive. Sent bytes count only while
   // more are queued, because the kernel accepts a short write even if the peer is frozen.
-  const auto received = connection.received_bytes();
+  const auto received = connection.delivered_bytes();
   const auto sent = connection.sent_bytes();
   const auto is_uploading = connection.queued_bytes() > 0 && sent != sent_bytes;
   const auto has_received = received != received_bytes;
@@ -428,13 +428,19 @@ bool peer_connections::liveness::update(const net::connection& connection, durat
   return has_received && local_pause == duration::zero();
 }
 
+void peer_connections::ping(node_id node, time_point now) {
+  if (const auto target = find(node))
+    (void)target->connection->send(wire::encode(wire::ping{to_micros(now.time_since_epoch())}),
+                                   when_full::append);
+}
+
 void peer_connections::check_keepalive(peer& remote, time_point now, close_list& to_close) {
   const auto stretch =
       context_.keepalive.idle_stretch(std::min(dialed_peers_.size(), listener_.count_equal_peers(remote.id)));
   const auto status = remote.health.keepalive.check(now, stretch * random_.between(.6, 1));
   if (status == keepalive_status::send_ping) {
-    (void)remote.connection->send(wire::encode(wire::ping{to_micros(now.time_since_epoch())}),
-                                  when_full::append);
+    ping(remote.id, now);
+    listener_.on_keepalive_ping(remote.id, now);
   } else if (status == keepalive_status::became_unresponsive) {
     ++keepalive_timeouts_;
     context_.log->warn("node {} at {} is unresponsive; routing calls to other replicas", remote.view.name,

@@ -65,6 +65,9 @@ class peer_connections final : public net::connection::owner {
     /// more of it arrives. If this returns false, the message is discarded and never delivered.
     virtual bool on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) = 0;
     virtual void on_load_response(node_id node, const wire::load_response& response, time_point now) = 0;
+    virtual void on_keepalive_ping(node_id node, time_point now) = 0;
+    /// The node has answered a ping, or the handshake of a new connection that replaces the pinged one.
+    virtual void on_pong(node_id node, time_point now) = 0;
     /// The keepalive timed out, but the connection is still open. `check` calls this once each time the node
     /// becomes unresponsive.
     virtual void on_unresponsive(node_id node, time_point now) = 0;
@@ -113,6 +116,8 @@ class peer_connections final : public net::connection::owner {
   /// connection is already established, `on_connection_up` is called immediately.
   void dial(node_id node, time_point now);
   void disconnect(node_id node, const std::string& reason);
+  /// Sends a ping if the connection is established. It does not start the keepalive timeout.
+  void ping(node_id node, time_point now);
   struct established_connection {
     net::connection* connection;
     wire::feature_set features;      // negotiated in the handshake

@@ -79,6 +79,8 @@ class router_actor final : public runtime::pinned_actor, private peer_connection
   }
   bool on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) override;
   void on_load_response(node_id node, const wire::load_response& response, time_point now) override;
+  void on_keepalive_ping(node_id node, time_point now) override { core_.on_keepalive_ping(node, now); }
+  void on_pong(node_id node, time_point now) override { core_.on_pong(node, now); }
   void on_unresponsive(node_id node, time_point now) override {
     core_.on_keepalive_timeout(node, now, actions_);
     unresponsive_nodes_.push_back(node);
@@ -106,6 +108,7 @@ class router_actor final : public runtime::pinned_actor, private peer_connection
   void stamp_request(outgoing_call& call, const send_attempt& command, time_point now) const;
   void perform(cancel_attempt command);
   void perform(probe command);
+  void perform(ping command) { connections_.ping(command.to, core_.now()); }
   void perform(dial command) { connections_.dial(command.to, core_.now()); }
   void perform(disconnect command);
   void perform(router::finish&& command);

@@ -146,7 +146,7 @@ void ingress::close_expired_connections(time_point now) {
   std::vector<std::pair<net::connection*, const char*>> expired;
   for (auto& [id, peer] : connections_) {
     // Any received bytes count as activity, because a large message can take a long time to complete.
-    if (const auto bytes = peer.connection->received_bytes(); bytes != peer.received_bytes) {
+    if (const auto bytes = peer.connection->delivered_bytes(); bytes != peer.received_bytes) {
       peer.received_bytes = bytes;
       peer.last_activity = now;
     }

@@ -44,6 +44,8 @@ struct fake_router : peer_connections::listener {
   void on_load_response(node_id, const wire::load_response& response, time_point) override {
     loads.emplace_back(response.load.metrics);
   }
+  void on_keepalive_ping(node_id, time_point) override {}
+  void on_pong(node_id, time_point) override {}
   void on_unresponsive(node_id node, time_point) override { unresponsive.push_back(node); }
   std::size_t count_equal_peers(node_id) const override { return 1; }
   std::vector<attempt_id> attempts_on(node_id) const override { return {}; }

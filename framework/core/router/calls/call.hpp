@@ -133,7 +133,11 @@ struct probe {
   service_ref service = 0;
   std::uint16_t method = 0;  // see `wire::load_query`
 };
-using action = std::variant<send_attempt, cancel_attempt, finish, dial, disconnect, probe>;
+/// Make node `to` send any frame, to show that it is alive.
+struct ping {
+  node_id to;
+};
+using action = std::variant<send_attempt, cancel_attempt, finish, dial, disconnect, probe, ping>;
 using actions = std::vector<action>;
 
 /// A replica's response to one attempt.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "router/calls/attempt.hpp"
+#include "router/calls/roll_call.hpp"
 #include "router/calls/timer_wheel.hpp"
 #include "router/retry/retry_policy.hpp"
 
@@ -37,19 +38,31 @@ bool has_attempts_left(const call_state& call, const node_table& nodes) {
   return attempts == max_attempts && allows_extra_attempt && !has_responsive_attempt(call, {}, nodes);
 }
 
+/// Returns true if a hedge would only take the place of the call's single attempt, and so add no load.
+bool is_failover(const call_state& call, const node_table& nodes) {
+  if (call.attempts_in_flight != 1) return false;
+  const auto attempt = std::ranges::find_if(call.states, &attempt_state::in_flight) - call.states.begin();
+  const node_state* const node = nodes.find(call.records[static_cast<std::size_t>(attempt)].node);
+  return node == nullptr || node->seems_lost();
+}
+
 /// Picks a replica that the call has not tried, and pays for the attempt from the retry budget. If
 /// `version_group` is set, the replica must be in that group. A hedge that replaces an attempt on an
 /// unresponsive node adds no load, so it may also go to a replica at which calls stall.
-hedge_plan pick_within_budget(const call_state& call, service_state& service, const node_table& nodes,
+hedge_plan pick_within_budget(call_state& call, service_state& service, const node_table& nodes,
                               random_source& random, time_point now,
                               std::optional<std::uint32_t> version_group = {}) {
   const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
-  if (picked && version_group && service.split.group_of(picked->replica) != *version_group) return {};
+  if (!picked) return {};
+  if (version_group && service.split.group_of(picked->replica) != *version_group) return {};
   const duration timeout = call.spec.deadline - call.started;
-  if (picked && service.hedges.is_stalling({call.method_index, picked->replica}, now - timeout) &&
+  if (service.hedges.is_stalling({call.method_index, picked->replica}, now - timeout) &&
       has_responsive_attempt(call, {}, nodes))
     return {};
-  if (picked && !service.budget->spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
+  if (const auto until = wait_for_answer(call, *picked, service, nodes, now); until != never)
+    return {.replica = std::nullopt, .wait_until = until};
+  const bool is_free = is_failover(call, nodes) && !std::exchange(call.retries.has_used_free_retry, true);
+  if (!is_free && !service.budget->spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
   return {.replica = picked};
 }
 
@@ -118,9 +131,10 @@ bool had_enough_time(const call_state& call, std::size_t attempt, const service_
 
 hedge_check first_hedge_check(const options& settings, const call_state& call, const service_state& service,
                               time_point now) {
-  if (!is_hedged_on_stall(call)) return {};
+  if (call.spec.traits.is_long_poll) return {};
   const time_point stall_time = now + stall_delay(settings, call, service, now);
-  if (call.spec.traits.hedge == rpc::hedging::off || call.hedge == call_state::hedge::decided)
+  if (call.spec.traits.hedge == rpc::hedging::off || !is_hedged_on_stall(call) ||
+      call.hedge == call_state::hedge::decided)
     return {stall_time};
   const duration p95 = for_cost_of(call, service, service.replicas.round_trip(call.group()).p95);
   if (p95 <= 0s || now + p95 >= stall_time) return {stall_time};
@@ -138,6 +152,7 @@ hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_s
   const auto plan = pick_within_budget(call, service, nodes, random, now);
   call.wake_at =
       now + (plan.replica ? stall_delay(settings, call, service, now) : settings.min_stall_hedge_delay);
+  call.wake_at = std::min(call.wake_at, plan.wait_until);
   return plan;
 }
 
@@ -158,7 +173,7 @@ hedge_plan plan_hedge(const options& settings, call_state& call, service_state& 
 }
 
 bool may_hedge_stall(const call_state& call, const node_table& nodes) {
-  return is_hedged_on_stall(call) || !has_responsive_attempt(call, {}, nodes);
+  return is_hedged_on_stall(call) || (!call.has_owner() && needs_stall_hedge(call, {}, nodes));
 }
 
 bool needs_stall_hedge(const call_state& call, node_id node, const node_table& nodes) {

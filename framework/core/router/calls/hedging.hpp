@@ -43,7 +43,9 @@ bool had_enough_time(const call_state& call, std::size_t attempt, const service_
 /// When the router should first consider hedging a call. It is computed when an attempt starts and no other
 /// attempt of the call is in flight.
 struct hedge_check {
-  time_point time = never;  // `never` if the call must not be hedged
+  /// `never` for a long poll. A call that must not be hedged is checked too, because it can start a roll
+  /// call.
+  time_point time = never;
   /// True if `time` is when the attempt exceeds the method's p95 latency, and false if it is when the attempt
   /// is presumed stuck (see `stall_delay`).
   bool is_p95_hedge = false;
@@ -53,9 +55,10 @@ hedge_check first_hedge_check(const options& settings, const call_state& call, c
 
 struct hedge_plan {
   /// The replica to send the hedged attempt to, or empty if none should be sent now. The retry budget has
-  /// already been charged for the attempt.
+  /// already been charged for the attempt, unless it replaces one on a lost node.
   std::optional<balancing::picked_replica> replica;
   bool budget_exhausted = false;  // a replica was available, but the retry budget was empty
+  time_point wait_until = never;  // set if the replica has yet to answer a roll call
 };
 
 /// Decides whether to send another attempt for a call that seems stuck (a stall hedge). Sets `call.wake_at`

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -46,6 +47,14 @@ enum class link_state : std::uint8_t {
   broken,  // waiting to reconnect at `redial_at`
 };
 
+/// What the current connection to a node has shown of its liveness. See roll_call.hpp.
+struct node_contact {
+  time_point last_heard{}, last_answered{};          // the last frame, and the last pong
+  time_point pinged_at = never, answer_due = never;  // for the oldest unanswered ping
+  std::optional<duration> round_trip{};
+  bool is_asked = false, is_silent = false;
+};
+
 struct node_state {
   identity self;
   std::string name;
@@ -56,6 +65,7 @@ struct node_state {
   bool unresponsive = false;
   bool is_local = false;  // the router's own node
   bool suspected = false;
+  node_contact contact;
   time_point up_since{};
   time_point redial_at = never;
   std::uint32_t failed_dials = 0;  // consecutive failures; determines the reconnect backoff
@@ -83,6 +93,7 @@ struct node_state {
   }
 
   bool accepts_calls() const { return link == link_state::up && !congested; }
+  bool seems_lost() const { return contact.is_silent || unresponsive || status == node_status::gone; }
   /// Returns true if the node is being dialed and no connection to it has failed yet. A call that prefers
   /// this node then waits briefly for it.
   bool is_on_first_dial() const { return link == link_state::dialing && last_error.empty(); }

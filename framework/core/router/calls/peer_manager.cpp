@@ -11,7 +11,8 @@ peer_manager::peer_manager(node_id self, std::string zone, service_table& servic
       zone_(std::move(zone)),
       services_(services),
       dialer_(nodes_, services, random),
-      subsets_(self, nodes_, services, dialer_, random) {}
+      subsets_(self, nodes_, services, dialer_, random),
+      roll_(nodes_, services) {}
 
 // --- Membership -------------------------------------------------------------------------------------
 
@@ -121,6 +122,7 @@ bool peer_manager::on_link_up(node_id id, time_point now) {
   node_state* node = nodes_.find(id);
   if (node == nullptr || node->link == link_state::up) return false;
   dialer_.on_connected(*node, now);
+  node->contact = {.last_heard = now};
   node->congested = node->unresponsive = false;
   services_.update_health(*node);
   return true;
@@ -132,6 +134,7 @@ bool peer_manager::on_link_down(node_id id, std::string_view reason, time_point 
   if (node->link == link_state::idle || node->link == link_state::broken) return false;
   const bool was_up = node->link == link_state::up;
   dialer_.on_disconnected(*node, reason, now);
+  node->contact = {};
   node->congested = node->unresponsive = false;
   services_.update_health(*node);
   if (was_up)
@@ -148,11 +151,11 @@ void peer_manager::set_congested(node_id id, bool congested) {
   services_.update_health(*node);
 }
 
-void peer_manager::mark_responsive(node_id id) {
+void peer_manager::mark_responsive(node_id id, time_point now) {
   node_state* node = nodes_.find(id);
-  if (node == nullptr || !node->unresponsive) return;
-  node->unresponsive = false;
-  services_.update_health(*node);
+  if (node == nullptr) return;
+  node->contact.last_heard = now;
+  if (std::exchange(node->unresponsive, false)) services_.update_health(*node);
 }
 
 bool peer_manager::mark_unresponsive(node_id id) {
@@ -175,7 +178,7 @@ std::size_t peer_manager::count_equal_peers(node_id id) const {
   // The attempts on a replica that has left are no longer counted.
   if (node == nullptr || node->status != node_status::serving || services_.has_attempts_on(*node)) return 1;
   // A client overrules a report of the node's death only if the node has responded very recently.
-  if (node->suspected) return 1;
+  if (node->suspected || node->contact.is_asked) return 1;
   auto count = std::numeric_limits<std::size_t>::max();
   for (const auto& replica : node->replicas)
     if (const auto& service = services_[replica.service]; service.is_in_use)
@@ -234,6 +237,7 @@ result<std::vector<node_id>> peer_manager::broadcast_targets(std::string_view se
 void peer_manager::tick(time_point now, actions& out) {
   dialer_.tick(now, out);
   subsets_.tick(now, out);
+  roll_.tick(now, out);
 }
 
 }  // namespace troupe::router

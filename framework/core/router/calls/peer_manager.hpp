@@ -18,6 +18,7 @@
 #include "router/calls/call.hpp"
 #include "router/calls/dialer.hpp"
 #include "router/calls/node_table.hpp"
+#include "router/calls/roll_call.hpp"
 #include "router/calls/service_table.hpp"
 #include "router/calls/subsetting.hpp"
 
@@ -50,7 +51,8 @@ class peer_manager {
   bool on_link_down(node_id id, std::string_view reason, time_point now);
   /// Records whether the connection's send buffer is too full for new requests.
   void set_congested(node_id id, bool congested);
-  void mark_responsive(node_id id);
+  /// Records that a frame has arrived from the node.
+  void mark_responsive(node_id id, time_point now);
   /// Marks the node as unresponsive. Returns false if the node is unknown, is the local node, or was already
   /// marked.
   bool mark_unresponsive(node_id id);
@@ -64,8 +66,8 @@ class peer_manager {
   const node_state::replica* find_replica(node_id id, service_ref service) const;
   /// Returns the number of nodes, including this one, that could get its next call instead. The more there
   /// are, the less a late ping costs. That is the replica count of its smallest service in use, or the
-  /// largest possible value if it has none. It is 1 if the node is suspected, or may have an attempt in
-  /// flight.
+  /// largest possible value if it has none. It is 1 if the node is suspected, owes the answer to a roll
+  /// call, or may have an attempt in flight.
   std::size_t count_equal_peers(node_id id) const;
   /// Returns true if a node other than `excluded` serves the service and is not draining.
   bool is_served_by_other(node_id excluded, std::string_view service) const;
@@ -82,11 +84,14 @@ class peer_manager {
   result<std::vector<node_id>> broadcast_targets(std::string_view service) const;
   bool is_dialing() const { return dialer_.is_dialing(); }
   subsetting& subsets() { return subsets_; }
+  roll_call& roll() { return roll_; }
 
   // --- Timers -----------------------------------------------------------------------------------------
 
   void tick(time_point now, actions& out);
-  time_point next_deadline() const { return std::min(dialer_.next_deadline(), subsets_.next_deadline()); }
+  time_point next_deadline() const {
+    return std::min({dialer_.next_deadline(), subsets_.next_deadline(), roll_.next_deadline()});
+  }
 
  private:
   void update_replicas(node_state& node, const node_view& view, time_point now, actions& out);
@@ -101,6 +106,7 @@ class peer_manager {
   node_table nodes_;
   dialer dialer_;
   subsetting subsets_;
+  roll_call roll_;
 };
 
 }  // namespace troupe::router

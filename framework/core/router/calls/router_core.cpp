@@ -85,6 +85,16 @@ void router_core::on_link_down(node_id node, std::string_view reason, time_point
     for (const auto attempt : attempts_on(node)) lose_attempt(attempt, node, reason, now, out);
 }
 
+void router_core::on_keepalive_ping(node_id node, time_point now) {
+  if (node_state* const pinged = peers_.find(node))
+    peers_.roll().on_keepalive_ping(*pinged, advance_clock(now));
+}
+
+void router_core::on_pong(node_id node, time_point now) {
+  on_frame_received(node, now);
+  if (node_state* const sender = peers_.find(node)) peers_.roll().on_pong(*sender, clock_);
+}
+
 void router_core::on_link_congested(node_id node, bool is_congested, time_point now, actions& out) {
   now = advance_clock(now);
   peers_.set_congested(node, is_congested);
@@ -152,7 +162,11 @@ void router_core::start(call_state& call, time_point now, actions& out) {
 }
 
 void router_core::follow(call_state& call, const route& found, time_point now, actions& out) {
-  found.replica ? launch(call, *found.replica, now, out) : park(call, found.wait_until, now, out);
+  if (found.replica) return launch(call, *found.replica, now, out);
+  if (!found.awaits_answer) return park(call, found.wait_until, now, out);
+  set_phase(call, phase::backoff);
+  call.wake_at = found.wait_until;
+  arm_timer(call);
 }
 
 void router_core::launch(call_state& call, const balancing::picked_replica& picked, time_point now,
@@ -204,6 +218,7 @@ void router_core::on_probe_response(node_id node, service_ref service, const rpc
 
 void router_core::check_stalled(call_state& call, time_point now, actions& out) {
   if (!may_hedge_stall(call, peers_.nodes())) {
+    peers_.roll().on_stall(call, now, out);
     call.wake_at = never;
     return arm_timer(call);
   }
@@ -218,6 +233,7 @@ void router_core::check_stalled(call_state& call, time_point now, actions& out) 
 
 void router_core::try_stall_hedge(call_state& call, time_point now, actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
+  peers_.roll().on_stall(call, now, out);
   send_hedge(call, plan_stall_hedge(settings_, call, service_of(call), peers_.nodes(), random_, now),
              hedge_reason::stalled, now, out);
 }
@@ -472,7 +488,7 @@ bool router_core::on_response(attempt_id attempt, const attempt_response& respon
   service_state& service = service_of(*call);
   if (is_replica_present(state, service) &&
       service.replicas.has_flag(state.picked.replica, balancing::health_flag::unresponsive))
-    peers_.mark_responsive(record.node);
+    peers_.mark_responsive(record.node, now);
   record_overload(*call, index, effective, service, now);
   end_attempt(*call, index, classify_response(effective), effective.load, service, now);
   if (record.outcome == rpc::attempt_outcome::responded) {
@@ -564,6 +580,8 @@ void router_core::lose_attempt(attempt_id attempt, node_id node, std::string_vie
   ++call->unknown_outcomes;
   call->records[index].note = reason.empty() ? "connection lost after sending" : std::string(reason);
   end_attempt(*call, index, balancing::outcome::lost, nullptr, service_of(*call), now);
+  // Even a node that has just responded may have crashed at the same moment.
+  if (!call->is_pinned()) peers_.roll().ask_replicas(call->spec.service, now, now, out);
   on_attempt_failed(*call, index, {}, now, out);
 }
 

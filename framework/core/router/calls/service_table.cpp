@@ -95,6 +95,7 @@ void service_table::update_health(const node_state& node) {
     replicas.set_flag(replica.index, health_flag::draining,
                       node.status == node_status::draining || !replica.is_ready);
     replicas.set_flag(replica.index, health_flag::unresponsive, node.unresponsive);
+    replicas.set_flag(replica.index, health_flag::silent, node.contact.is_silent);
     replicas.set_flag(replica.index, health_flag::suspected, node.suspected);
     replicas.set_flag(replica.index, health_flag::outside_aperture, !replica.is_in_subset);
     // The router need not ask its own node for its load, because each of that node's responses carries a
@@ -159,7 +160,8 @@ std::unique_ptr<service_state> service_table::preview_state(const service_state&
   for (balancing::replica_index i = 0; i < count; ++i) {
     preview->replicas.set_flag(preview->replicas.add(actual.replicas.info(i)), health_flag::unreachable,
                                false);
-    for (const auto flag : {health_flag::draining, health_flag::unresponsive, health_flag::suspected})
+    for (const auto flag :
+         {health_flag::draining, health_flag::unresponsive, health_flag::silent, health_flag::suspected})
       preview->replicas.set_flag(i, flag, actual.replicas.has_flag(i, flag));
   }
   for (balancing::replica_index i = 0; i < count; ++i)

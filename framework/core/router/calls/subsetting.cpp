@@ -135,6 +135,7 @@ void subsetting::disconnect_unneeded(time_point now, actions& out) {
     // Mark the connection as no longer needed before closing it, so that the close does not count as a
     // failure of the replica.
     dialer_.retire(node);
+    node.contact = {};
     services_.update_health(node);
     out.push_back(disconnect{id});
   }

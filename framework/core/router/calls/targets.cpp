@@ -103,7 +103,12 @@ route find_route(const call_state& call, balancing::pick_args::reuse_policy reus
     if (now < until && prefers_connecting_replica(call, preferred, service, peers.nodes(), now))
       return {.wait_until = until};
   }
-  if (!call.has_owner()) return {pick_replica(call, reuse, service, random, now)};
+  if (!call.has_owner()) {
+    const auto picked = pick_replica(call, reuse, service, random, now);
+    if (!picked || call.is_pinned() || call.lost_attempts() == 0) return {picked};
+    const auto until = wait_for_answer(call, *picked, service, peers.nodes(), now);
+    return until == never ? route{picked} : route{.wait_until = until, .awaits_answer = true};
+  }
   if (preferred != nullptr && preferred->congested)
     return {.wait_until = now + options::connect_wait_timeout};
   auto picked = pick_owner(call, preferred, service, random, now);

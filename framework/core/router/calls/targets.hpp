@@ -25,6 +25,7 @@ struct route {
   std::optional<balancing::picked_replica> replica;  // empty if the call must wait
   /// If the call waits for one particular connection, the time at which to route it again.
   time_point wait_until = never;
+  bool awaits_answer = false;  // the wait is for a roll call, and not for a connection
 };
 
 /// `reuse` decides whether the call may use a replica again. May append a `dial` action to `out`.

@@ -34,10 +34,11 @@ retry_cost cost_of(const facts& known) {
   if (known.outcome == attempt_outcome::never_sent || known.outcome == attempt_outcome::redirected)
     return retry_cost::none;
   if (known.is_discouraged || known.outcome == attempt_outcome::responded) return retry_cost::token;
-  // When the owner of virtual actors dies, all calls to them are lost at once. Their retries are not extra
-  // load for the next owner.
-  if (known.outcome == attempt_outcome::lost)
-    return known.target == target_kind::owner ? retry_cost::free_retry : retry_cost::token;
+  // When a replica dies, all calls to it are lost at once. Their retries replace load, and add none. A
+  // virtual actor may move several times, and other calls have one free retry.
+  if (known.outcome == attempt_outcome::lost && known.target == target_kind::owner)
+    return retry_cost::free_retry;
+  if (known.is_abandoned) return retry_cost::token;
   return known.history.has_used_free_retry ? retry_cost::token : retry_cost::free_retry;
 }
 

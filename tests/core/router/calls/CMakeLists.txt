@@ -7,6 +7,7 @@ troupe_add_test(router_core
     owner_routing_test.cpp
     probes_test.cpp
     retries_test.cpp
+    roll_call_test.cpp
     call_lifecycle_test.cpp
     call_sampler_test.cpp
     call_slab_test.cpp

@@ -419,6 +419,9 @@ TEST_CASE("a call gets no further stall hedge while it has an attempt on a respo
   for (int i = 0; i < 2; ++i) {
     parts.calls.on_frame_received(first, parts.now);
     parts.calls.on_keepalive_timeout(first, parts.now, parts.out);
+    for (const auto& pinged : actions_of_type<ping>(parts.out))
+      if (pinged.to != first) parts.calls.on_pong(pinged.to, parts.now);
+    parts.calls.tick(parts.now += 2ms, parts.out);
     CHECK(actions_of_type<send_attempt>(parts.out).size() == 2);
   }
   CHECK(parts.calls.stats().stall_hedges == 1);

@@ -66,7 +66,7 @@ TEST_CASE("a call whose hedged attempt was denied is not sent to a third replica
   test::warm_up_replicas(fixture, 3);
   fixture.start_call(rpc::idempotency::read_only);
   const auto first = fixture.last<send_attempt>();
-  fixture.core.on_keepalive_timeout(first.to, fixture.now, fixture.out);
+  fixture.time_out(first.to);
   REQUIRE(fixture.sent_count() == 2);
   deny(fixture, fixture.last<send_attempt>().attempt);
   SUBCASE("the first attempt stays in flight") {}

@@ -91,10 +91,11 @@ TEST_CASE("the hedge delays grow with a call's stated cost") {
   CHECK(fixture.current_stall_delay() >= 600ms);
 }
 
-TEST_CASE("a hedge check is scheduled after the stall delay unless the call is non-idempotent") {
+TEST_CASE("a hedge check is scheduled after the stall delay, also for a call that is never hedged") {
   timing_fixture fixture;
   fixture.set_call(rpc::idempotency::none, rpc::hedging::on, 30s);
-  CHECK(fixture.first_check().time == never);
+  CHECK(fixture.first_check().time == fixture.now + fixture.current_stall_delay());
+  CHECK_FALSE(fixture.first_check().is_p95_hedge);
   fixture.set_call(rpc::idempotency::read_only, rpc::hedging::on, 30s);
   // The method's p95 latency is not known yet, so the router first considers hedging when the replica appears
   // to be stuck.

@@ -185,7 +185,7 @@ TEST_CASE("a call gets one attempt beyond max_attempts if all replicas it tried 
   fixture.connect_nodes(6);
   (void)fixture.start_call(idempotency::idempotent, 3s);
   for (std::size_t attempts = 2; attempts <= 4; ++attempts) {
-    fixture.core.on_keepalive_timeout(fixture.last<send_attempt>().to, fixture.now, fixture.out);
+    fixture.time_out(fixture.last<send_attempt>().to);
     REQUIRE(fixture.sent_count() == attempts);
   }
   fixture.core.on_keepalive_timeout(fixture.last<send_attempt>().to, fixture.now, fixture.out);
@@ -214,7 +214,7 @@ TEST_CASE("a method that disables stall hedging is hedged only if its replica be
   fixture.core.begin(long_poll, fixture.now, fixture.out);
   fixture.advance(5s);
   CHECK(fixture.sent_count() == 1);
-  fixture.core.on_keepalive_timeout(fixture.last<send_attempt>().to, fixture.now, fixture.out);
+  fixture.time_out(fixture.last<send_attempt>().to);
   CHECK(fixture.sent_count() == 2);
 }
 
@@ -397,7 +397,7 @@ TEST_CASE("do-not-retry advice does not end a call while another attempt is in f
     CHECK(fixture.last<finish>().advice == retry_advice::may_retry);
   }
   SUBCASE("the other attempt is lost") {
-    fixture.core.on_link_down(sent[0].to, "reset", fixture.now, fixture.out);
+    fixture.crash(sent[0].to);
     CHECK(fixture.finished_count() == 0);
     // The call is retried despite the earlier do-not-retry advice, because only one replica gave that advice
     // and the others still accept calls.

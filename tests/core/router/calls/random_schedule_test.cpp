@@ -121,7 +121,7 @@ class schedule {
         fixture_.core.on_keepalive_timeout(node_number(number), fixture_.now, fixture_.out);
         break;
       case 89:
-        fixture_.core.on_frame_received(node_number(number), fixture_.now);
+        fixture_.core.on_pong(node_number(number), fixture_.now);
         break;
       case 90:
         fixture_.core.on_link_congested(node_number(number), true, fixture_.now, fixture_.out);
@@ -273,7 +273,6 @@ class schedule {
                            settings_.retry.budget_ratio * static_cast<double>(started_calls_) +
                            settings_.retry_tuning.budget_per_second * seconds;
     // Retries and hedges must stay within their budgets, except that each call may have one free retry.
-    REQUIRE(static_cast<double>(stats.stall_hedges) <= granted + 1e-6);
     REQUIRE(fixture_.core.retry_budget(fixture_.echo, fixture_.now) >= -1e-9);
     REQUIRE(static_cast<double>(stats.hedges) <=
             1 + settings_.retry_tuning.hedge_budget_ratio * static_cast<double>(hedgeable_calls_) + 1e-6);

@@ -64,7 +64,7 @@ TEST_CASE("a rate-limited hedge does not fail the attempt that is still running"
   warm_up_replicas(fixture, 3);
   fixture.start_call(rpc::idempotency::read_only);
   const auto first = fixture.last<send_attempt>();
-  fixture.core.on_keepalive_timeout(first.to, fixture.now, fixture.out);
+  fixture.time_out(first.to);
   REQUIRE(fixture.sent_count() == 2);
   reject_for_rate_limit(fixture, fixture.last<send_attempt>().attempt);
   fixture.advance(500ms);

@@ -346,7 +346,7 @@ TEST_CASE("read-only calls are retried immediately on another replica after a co
       std::count_if(first_targets.begin(), first_targets.end(),
                     [](const auto& entry) { return entry.second == node_number(1); }));
   REQUIRE(calls_on_node_1 > 0);
-  fixture.link_down(1, "connection reset");
+  fixture.crash(node_number(1));
   CHECK(fixture.sent_count() == 30 + calls_on_node_1);
   CHECK(fixture.finished_count() == 0);
   for (const send_attempt& sent : fixture.all<send_attempt>()) {
@@ -362,7 +362,7 @@ TEST_CASE(
   router_fixture fixture;
   fixture.connect_nodes(8);
   fixture.start_call(idempotency::read_only, 5s);
-  fixture.core.on_link_down(fixture.last<send_attempt>().to, "connection reset", fixture.now, fixture.out);
+  fixture.crash(fixture.last<send_attempt>().to);
   REQUIRE(fixture.sent_count() == 2);
   fixture.core.on_link_down(fixture.last<send_attempt>().to, "connection reset", fixture.now, fixture.out);
   fixture.advance(400ms);
@@ -421,8 +421,9 @@ TEST_CASE("a call fails with its last error if the retry budget is exhausted") {
   router_fixture fixture(config);
   fixture.connect_nodes(3);
   fixture.start_call(idempotency::idempotent);
-  const node_id target = fixture.last<send_attempt>().to;
-  fixture.core.on_link_down(target, "connection reset", fixture.now, fixture.out);
+  fixture.crash(fixture.last<send_attempt>().to);
+  REQUIRE(fixture.sent_count() == 2);  // The first failover is free.
+  fixture.crash(fixture.last<send_attempt>().to);
   REQUIRE(fixture.finished_count() == 1);
   CHECK(fixture.last<finish>().failure.code == code::unavailable);
   CHECK(contains(fixture.last<finish>().failure.message, "the service's retry budget is exhausted"));

@@ -2,6 +2,7 @@
 // local node has number 0. The actions that the router requests are collected in `out`.
 #pragma once
 
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -47,6 +48,15 @@ class router_fixture {
   void link_up(int number) { core.on_link_up(node_number(number), now, out); }
   void link_down(int number, std::string_view reason = "") {
     core.on_link_down(node_number(number), reason, now, out);
+  }
+  /// These two report a failure, and wait for the roll call that follows.
+  void time_out(node_id node) {
+    core.on_keepalive_timeout(node, now, out);
+    advance(2 * timer_wheel::tick);
+  }
+  void crash(node_id node) {
+    core.on_link_down(node, "connection reset", now, out);
+    advance(2 * timer_wheel::tick);
   }
   /// Adds nodes 1 to `count` and marks them as connected.
   void connect_nodes(int count) {
@@ -97,10 +107,18 @@ class router_fixture {
     core.on_probe_response(node_number(number), echo, load, now);
   }
 
-  /// Advances the clock by `time`, and fires each timer at its due time.
+  /// Answers the pings of a roll call, except for the nodes that are `frozen` or unresponsive.
+  void answer_pings() {
+    for (const auto& [id, node] : core.peers().nodes())
+      if (node.contact.pinged_at != never && !node.unresponsive && !frozen.contains(id))
+        core.on_pong(id, now);
+  }
+  std::set<node_id> frozen;
+
+  /// Advances the clock by `time`, fires each timer at its due time, and answers pings at once.
   void advance(duration time) {
     const time_point end = now + time;
-    while (core.next_deadline() <= end) {
+    for (answer_pings(); core.next_deadline() <= end; answer_pings()) {
       now = std::max(now, core.next_deadline());
       core.tick(now, out);
     }

@@ -210,6 +210,9 @@ class virtual_cluster {
       } else if (const auto* probed = std::get_if<probe>(&next)) {
         run_after(network_latency,
                   [this, index, query = *probed] { respond_to_probe(index, query.to, query.method); });
+      } else if (const auto* pinged = std::get_if<ping>(&next)) {
+        run_after(2 * network_latency,
+                  [this, index, node = pinged->to] { clients_[index].core->on_pong(node, now_); });
       }
     }
     if (caller.core->next_deadline() >= caller.timer) return;

@@ -118,16 +118,19 @@ const rule rules[] = {
     {"an unknown idempotency counts as none",
      {.outcome = lost, .idempotency = unknown_idempotency, .lost_attempts = 1},
      stop(stop_reason::non_idempotent)},
-    {"an idempotent call is retried for a token",
+    {"the first failover of an idempotent call is free",
      {.outcome = lost, .idempotency = idempotency::idempotent, .lost_attempts = 1},
-     retry_with(retry_cost::token)},
-    {"a read-only call is retried for a token",
-     {.outcome = lost, .idempotency = idempotency::read_only, .lost_attempts = 1},
+     retry_with(retry_cost::free_retry)},
+    {"a call that has had its free retry fails over for a token",
+     {.outcome = lost,
+      .idempotency = idempotency::read_only,
+      .history = {.has_used_free_retry = true},
+      .lost_attempts = 1},
      retry_with(retry_cost::token)},
     {"a call that has lost two replicas pauses",
      {.outcome = lost,
       .idempotency = idempotency::read_only,
-      .history = {.failovers = 1},
+      .history = {.failovers = 1, .has_used_free_retry = true},
       .counted_attempts = 2,
       .lost_attempts = 2},
      retry_with(retry_cost::token, delay_kind::poison_call_pause)},
@@ -227,8 +230,9 @@ const char* find_violation(const facts& known, const decision& next) {
     return "a call that names a node is not retried if another node owns its actor";
   if (!reached_replica && next.cost != retry_cost::none)
     return "an unsent or redirected attempt costs nothing";
-  if (known.outcome == lost && !has_owner && next.cost != retry_cost::token)
-    return "a lost attempt costs a token";
+  if (known.outcome == lost && !has_owner && (known.is_abandoned || known.history.has_used_free_retry) &&
+      next.cost != retry_cost::token)
+    return "only the first retry after a lost connection is free";
   if (next.delay == delay_kind::none && !known.has_untried_replica && !has_owner)
     return "the same replica is tried again only after a delay";
   if (!reached_replica || next.is_exempt) return nullptr;

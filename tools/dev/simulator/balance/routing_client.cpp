@@ -58,7 +58,7 @@ void routing_client::on_response(std::uint64_t tag, server_index server, const r
 }
 
 void routing_client::on_probe_response(server_index server, const rpc::load_report& load, time_point now) {
-  core_.on_frame_received(id_of(server), now);
+  core_.on_pong(id_of(server), now);  // A probe stands in for a ping.
   core_.on_probe_response(id_of(server), service_, load, now);
 }
 
@@ -107,7 +107,7 @@ void routing_client::on_keepalive(server_index server, bool responded, time_poin
   peer& state = peers_[server];
   if (!state.is_member) return;
   state.missed_keepalives = responded ? 0 : state.missed_keepalives + 1;
-  if (responded) core_.on_frame_received(id_of(server), now);
+  if (responded) core_.on_pong(id_of(server), now);
   if (state.missed_keepalives == keepalive_miss_limit)
     core_.on_keepalive_timeout(id_of(server), now, actions_);
   execute_actions();
@@ -127,6 +127,8 @@ void routing_client::execute_actions() {
                                .attempts[(cancel->attempt.value & 15) - 1]);
     } else if (const auto* probe_action = std::get_if<router::probe>(&action)) {
       host_.send_probe(index_of(probe_action->to), probe_action->method);
+    } else if (const auto* ping = std::get_if<router::ping>(&action)) {
+      host_.send_probe(index_of(ping->to), 0);
     } else if (const auto* completion = std::get_if<router::finish>(&action)) {
       const pending_call& call = pending_for(completion->call);
       const bool succeeded = completion->winner && completion->winner != failed_attempt_;
