@@ -54,8 +54,12 @@ void abandonment::release(std::shared_ptr<const void> permit) {
 // --- Uninterruptible sections --------------------------------------------------------------------------
 
 bool uninterruptible_section::enter(task_environment& environment) {
-  for (const auto* scope = environment.scope; scope != nullptr && !scope->is_section_; scope = scope->outer_)
-    if (scope->on_closed_) return false;
+  for (auto* scope = environment.scope; scope != nullptr && !scope->is_section_; scope = scope->outer_) {
+    if (!scope->on_closed_) continue;
+    // The tasks that wait for this one could keep their locks forever, so none may outlive its sections.
+    scope->stops_after_sections = true;
+    return false;
+  }
   environment_ = &environment;
   own_.is_section_ = true;
   environment = own_.nest_in({environment.owner, nullptr, environment.scope});

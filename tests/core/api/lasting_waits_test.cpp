@@ -314,6 +314,23 @@ TEST_CASE("a task that is to be abandoned does not keep a lock from a section be
   });
 }
 
+task<> save_late_under_lock(async_mutex& mutex, int& steps) {
+  const auto guard = co_await mutex.lock();
+  async_mutex other;
+  co_await when_all(uninterruptible(sleep(800ms)), save_under_lock(other, 600ms, 0s, steps));
+}
+
+TEST_CASE("a task that waits for a refused section releases its lock") {
+  run_in_handler([](context&) -> task<> {
+    async_mutex mutex;
+    int steps = 0;
+    (void)co_await with_timeout(500ms, when_all(save_late_under_lock(mutex, steps),
+                                                uninterruptible(save_under_lock(mutex, 100ms, 0s, steps))))
+        .result();
+    CHECK(steps == 2);
+  });
+}
+
 task<> add_forever_after(duration delay, int& steps) {
   co_await sleep(delay);
   co_await add_forever(steps);
