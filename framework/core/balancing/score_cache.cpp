@@ -69,8 +69,8 @@ void score_cache::rebuild(const replica_estimates& estimates, const ejection_sta
 void filter_eligible(const replica_estimates& estimates, const pick_args& args,
                      std::vector<replica_index>& eligible) {
   // Only the replicas with the lowest penalty are eligible. Its two lowest bits hold the `version_fit`.
-  enum : unsigned { silent = 4, ejected = 8, tried = 16, standby = 32, draining = 64 };
-  bool has_regular_replica = false;  // one that is reachable, and neither on standby nor draining
+  enum : unsigned { silent = 4, ejected = 8, tried = 16, standby = 32, unresponsive = 64, draining = 128 };
+  bool has_regular_replica = false;  // one that responds, and is neither on standby nor draining
   unsigned min_penalty = ~0u;
   eligible.clear();
   const replica_table& table = estimates.all_replicas();
@@ -81,6 +81,7 @@ void filter_eligible(const replica_estimates& estimates, const pick_args& args,
     if (!args.version_fits.empty())
       penalty |= args.version_fits[i] == version_fit::standby ? standby
                                                               : static_cast<unsigned>(args.version_fits[i]);
+    if (table.has_flag(i, health_flag::unresponsive)) penalty |= unresponsive;
     has_regular_replica |= penalty < standby;
     if (std::find(args.tried.begin(), args.tried.end(), i) != args.tried.end()) {
       if (args.reuse_tried == pick_args::reuse_policy::no) return;

@@ -49,7 +49,7 @@ enum class link_state : std::uint8_t {
 
 /// What the current connection to a node has shown of its liveness. See roll_call.hpp.
 struct node_contact {
-  time_point last_heard{}, last_answered{};          // the last frame, and the last pong
+  time_point last_answered{};
   time_point pinged_at = never, answer_due = never;  // for the oldest unanswered ping
   std::optional<duration> round_trip{};
   bool is_asked = false, is_silent = false;

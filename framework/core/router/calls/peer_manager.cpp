@@ -122,7 +122,7 @@ bool peer_manager::on_link_up(node_id id, time_point now) {
   node_state* node = nodes_.find(id);
   if (node == nullptr || node->link == link_state::up) return false;
   dialer_.on_connected(*node, now);
-  node->contact = {.last_heard = now};
+  node->contact = {};
   node->congested = node->unresponsive = false;
   services_.update_health(*node);
   return true;
@@ -151,11 +151,11 @@ void peer_manager::set_congested(node_id id, bool congested) {
   services_.update_health(*node);
 }
 
-void peer_manager::mark_responsive(node_id id, time_point now) {
+void peer_manager::mark_responsive(node_id id) {
   node_state* node = nodes_.find(id);
-  if (node == nullptr) return;
-  node->contact.last_heard = now;
-  if (std::exchange(node->unresponsive, false)) services_.update_health(*node);
+  if (node == nullptr || !node->unresponsive) return;
+  node->unresponsive = false;
+  services_.update_health(*node);
 }
 
 bool peer_manager::mark_unresponsive(node_id id) {

@@ -51,8 +51,7 @@ class peer_manager {
   bool on_link_down(node_id id, std::string_view reason, time_point now);
   /// Records whether the connection's send buffer is too full for new requests.
   void set_congested(node_id id, bool congested);
-  /// Records that a frame has arrived from the node.
-  void mark_responsive(node_id id, time_point now);
+  void mark_responsive(node_id id);
   /// Marks the node as unresponsive. Returns false if the node is unknown, is the local node, or was already
   /// marked.
   bool mark_unresponsive(node_id id);

@@ -13,7 +13,7 @@ namespace {
 /// else suggests a failure, and a late one costs a ping to each neighbor.
 constexpr duration asked_patience = 20ms, routine_patience = 100ms;
 constexpr duration max_round_trip = 250ms;
-/// A frame or an answer counts as current for this long.
+/// An answer counts as current for this long.
 constexpr duration recent = 10ms;
 
 }  // namespace
@@ -33,8 +33,7 @@ void roll_call::on_pong(node_state& node, time_point now) {
   if (before.pinged_at == never) return;
   // The estimate grows slowly, because a pause makes one sample far too long.
   const duration limit = before.round_trip ? 2 * *before.round_trip + 1ms : max_round_trip;
-  node.contact = {.last_heard = now,
-                  .last_answered = now,
+  node.contact = {.last_answered = now,
                   .round_trip = std::min({now - before.pinged_at, limit, max_round_trip})};
   std::erase(awaited_, node.self.node);
   if (awaited_.empty()) next_due_ = never;
@@ -50,7 +49,7 @@ void roll_call::on_stall(const call_state& call, time_point now, actions& out) {
     if (!call.states[i].in_flight || call.states[i].has_stalled) continue;
     node_state* const node = nodes_.find(call.records[i].node);
     if (node == nullptr || node->is_local || node->contact.is_asked) continue;
-    if (node->seems_lost() || node->contact.last_heard <= now - recent) {
+    if (node->seems_lost()) {
       ask_replicas(call.spec.service, now - recent, now, out);
     } else if (node->contact.last_answered <= now - recent) {
       if (node->contact.pinged_at == never) out.emplace_back(ping{node->self.node});
@@ -86,9 +85,9 @@ void roll_call::tick(time_point now, actions& out) {
     }
     contact.is_silent = true;
     services_.update_health(*node);
-    if (std::exchange(contact.is_asked, true)) continue;
+    contact.is_asked = true;
     for (const auto& replica : node->replicas)
-      if (services_[replica.service].is_in_use) ask_replicas(replica.service, now - recent, now, out);
+      if (services_[replica.service].is_in_use) ask_replicas(replica.service, contact.pinged_at, now, out);
   }
 }
 

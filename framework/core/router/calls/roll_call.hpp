@@ -1,8 +1,8 @@
 // Finds out which replicas have survived, as soon as one seems to be lost.
 //
 // Nodes fail in groups, such as a rack or a zone, and a dead replica looks idle, so it has a good score. If a
-// call goes unanswered, a connection breaks or a keepalive ping is late, the router therefore pings the other
-// replicas of the affected services at once:
+// connection breaks during a call, or a ping is late, the router therefore pings the other replicas of the
+// affected services at once:
 //
 //   asked    The node has yet to answer. Retries and hedges wait instead of going to it.
 //   silent   Its answer is late. All calls prefer other replicas.
@@ -31,7 +31,7 @@ class roll_call {
   /// Records a routine ping. If its answer is late, the node's neighbors are asked.
   void on_keepalive_ping(node_state& node, time_point now);
   void on_pong(node_state& node, time_point now);
-  /// Asks all replicas if the call's node is quiet. Otherwise pings only that node, like a routine ping.
+  /// Pings the call's node. Most stalls are only slow work, so its neighbors are asked only if it is late.
   void on_stall(const call_state& call, time_point now, actions& out);
   /// Pings the connected replicas of `service`, except those that have answered after `since`.
   void ask_replicas(service_ref service, time_point since, time_point now, actions& out);

@@ -488,7 +488,7 @@ bool router_core::on_response(attempt_id attempt, const attempt_response& respon
   service_state& service = service_of(*call);
   if (is_replica_present(state, service) &&
       service.replicas.has_flag(state.picked.replica, balancing::health_flag::unresponsive))
-    peers_.mark_responsive(record.node, now);
+    peers_.mark_responsive(record.node);
   record_overload(*call, index, effective, service, now);
   end_attempt(*call, index, classify_response(effective), effective.load, service, now);
   if (record.outcome == rpc::attempt_outcome::responded) {

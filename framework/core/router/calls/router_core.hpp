@@ -83,7 +83,10 @@ class router_core {
   void on_link_congested(node_id node, bool is_congested, time_point now, actions& out);
   /// Reports that a frame (a response or a keepalive) arrived from the node, which shows that it is
   /// responsive.
-  void on_frame_received(node_id node, time_point now) { peers_.mark_responsive(node, advance_clock(now)); }
+  void on_frame_received(node_id node, time_point now) {
+    advance_clock(now);
+    peers_.mark_responsive(node);
+  }
   /// Reports that a keepalive ping was sent to the node.
   void on_keepalive_ping(node_id node, time_point now);
   /// Reports the answer to a keepalive ping or to a `ping` action. It includes `on_frame_received`.

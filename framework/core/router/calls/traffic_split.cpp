@@ -102,8 +102,9 @@ bool traffic_split::should_wait(balancing::replica_index picked,
                                 std::span<const balancing::replica_index> subset) const {
   const auto is_standby = [this](auto replica) { return groups_[group_by_replica_[replica]] == 0; };
   return is_standby(picked) && std::ranges::any_of(congested_, [&](auto replica) {
-           return !replicas_->has_flag(replica, balancing::health_flag::absent) && !is_standby(replica) &&
-                  (subset.empty() || std::ranges::binary_search(subset, replica));
+           return !replicas_->has_flag(replica, balancing::health_flag::absent) &&
+                  !replicas_->has_flag(replica, balancing::health_flag::unresponsive) &&
+                  !is_standby(replica) && (subset.empty() || std::ranges::binary_search(subset, replica));
          });
 }
 

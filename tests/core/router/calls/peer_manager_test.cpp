@@ -93,7 +93,7 @@ TEST_CASE(
   parts.peers.on_node_changed(view_of(0), parts.now, parts.out);
   CHECK(parts.peers.mark_unresponsive(node_number(1)));
   CHECK_FALSE(parts.peers.mark_unresponsive(node_number(1)));
-  parts.peers.mark_responsive(node_number(1), parts.now);
+  parts.peers.mark_responsive(node_number(1));
   CHECK(parts.peers.mark_unresponsive(node_number(1)));
   CHECK_FALSE(parts.peers.mark_unresponsive(node_number(0)));
   CHECK_FALSE(parts.peers.mark_unresponsive(node_number(2)));

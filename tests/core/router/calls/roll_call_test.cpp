@@ -39,7 +39,7 @@ TEST_CASE("a hedge or retry goes only to a replica that has answered since the f
   const auto survivor = lose_all_but_one(fixture, idempotency::read_only);
   SUBCASE("the attempt goes unanswered") {}
   SUBCASE("its connection breaks") { fixture.crash(fixture.last<send_attempt>().to); }
-  fixture.advance(45ms);
+  fixture.advance(65ms);
   REQUIRE(fixture.sent_count() == 2);
   CHECK(fixture.last<send_attempt>().to == survivor);
 }
@@ -47,7 +47,7 @@ TEST_CASE("a hedge or retry goes only to a replica that has answered since the f
 TEST_CASE("a call that is not idempotent starts a roll call too") {
   router_fixture fixture;
   const auto survivor = lose_all_but_one(fixture, idempotency::none);
-  fixture.advance(45ms);
+  fixture.advance(65ms);
   CHECK(fixture.sent_count() == 1);
   CHECK(targets_of_new_calls(fixture) == std::set{survivor});
 }
@@ -71,15 +71,24 @@ TEST_CASE("replicas that still send but receive nothing get no hedge") {
   CHECK(fixture.last<send_attempt>().to == survivor);
 }
 
-TEST_CASE("a late keepalive ping starts one roll call, and only a pong brings a silent replica back") {
+TEST_CASE("slow work on a healthy replica costs one ping") {
+  router_fixture fixture;
+  test::warm_up_replicas(fixture, replicas);
+  fixture.start_call(idempotency::none, 10s);
+  fixture.advance(5s);
+  CHECK(fixture.all<ping>().size() == 1);
+}
+
+TEST_CASE("a late keepalive ping starts a roll call, and only a pong brings a silent replica back") {
   router_fixture fixture;
   test::warm_up_replicas(fixture, 3);
   fixture.frozen = {node_number(1), node_number(2)};
   fixture.core.on_keepalive_ping(node_number(1), fixture.now);
   fixture.advance(99ms);
   CHECK(fixture.all<ping>().empty());
-  fixture.advance(1s);
+  fixture.advance(10ms);
   CHECK(fixture.all<ping>().size() == 2);
+  fixture.advance(1s);
   CHECK(targets_of_new_calls(fixture) == std::set{node_number(3)});
   fixture.core.on_frame_received(node_number(2), fixture.now);
   CHECK(targets_of_new_calls(fixture) == std::set{node_number(3)});

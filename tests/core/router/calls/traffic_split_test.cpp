@@ -106,6 +106,18 @@ TEST_CASE("a version at 0% gets no retries, and gets calls only if no other repl
   CHECK(fixture.count_canary_calls(20) == 20);
 }
 
+TEST_CASE("a version at 0% takes over while all other replicas are unresponsive") {
+  canary_fixture fixture;
+  fixture.connect(2, 1, 0);
+  fixture.start_call(rpc::idempotency::idempotent);
+  for (const int stable : {1, 2}) fixture.time_out(node_number(stable));
+  fixture.advance(50ms);
+  CHECK(fixture.last<send_attempt>().to == node_number(first_canary));
+  CHECK(fixture.count_canary_calls(20) == 20);
+  fixture.core.on_pong(node_number(1), fixture.now);
+  CHECK(fixture.count_canary_calls(20) == 0);
+}
+
 TEST_CASE("a call waits for a congested replica instead of going to a version at 0%") {
   canary_fixture fixture;
   fixture.connect(1, 1, 0);
