@@ -212,13 +212,28 @@ TEST_CASE("a cut is silent although the other side keeps sending") {
   }));
 }
 
-TEST_CASE("both sides of a partition know within 15 s") {
-  for (const auto& [replicas, lost] : {std::pair(11U, 6U), {29U, 10U}})
+TEST_CASE("a broken link between two survivors gets neither of them declared dead") {
+  CHECK(testing::simulate(2, [](simulation& sim) {
+    const fleet nodes(sim, 45, 22);
+    for (std::size_t survivor = 30; survivor < 44; survivor += 2) sim.partition({survivor}, {survivor + 1});
+    nodes.lose(loss::freeze);
+    sim.wait(15s);
+    for (auto i = nodes.lost; i < sim.size(); ++i)
+      sim.check(sim.log().find("node " + sim.name(i) + " at " + to_string(sim[i].address()) + " is dead") ==
+                    std::string::npos,
+                sim.name(i) + " stays alive");
+    sim.check(std::ranges::count(sim[30].members(), member_state::dead, &member_info::state) == 22,
+              "the frozen nodes are dead");
+  }));
+}
+
+TEST_CASE("both sides of a partition know within 12 s") {
+  for (const auto& [replicas, lost] : {std::pair(3U, 3U), {11U, 6U}, {29U, 10U}})
     CHECK(testing::simulate(2, [total = replicas, cut_off = lost](simulation& sim) {
       const fleet nodes(sim, total, cut_off);
       sim.wait(10s);
       nodes.lose(loss::cut);
-      sim.wait(15s);
+      sim.wait(12s);
       for (std::size_t i = 0; i < sim.size(); ++i) {
         const auto dead = std::ranges::count(sim[i].members(), member_state::dead, &member_info::state);
         sim.check(static_cast<std::size_t>(dead) == (i < cut_off ? sim.size() - cut_off : cut_off),

@@ -30,7 +30,8 @@ bool is_older(identity left, identity right) {
 std::string describe_mismatch(const peer& other) {
   return "replica " + other.name +
          " is running, but its writes do not arrive in this node's actor store; all replicas must use the "
-         "same store, which cannot be in memory or a copy. Correct its location, and restart this node";
+         "same store, which cannot be in memory or a copy. Correct its location, and restart this node. If "
+         "all other members have failed instead, start a new one to confirm that";
 }
 
 }  // namespace

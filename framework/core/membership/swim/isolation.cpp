@@ -9,10 +9,10 @@ namespace troupe::membership {
 
 namespace {
 
-/// Asks a few random members of `helpers` to ping `target`.
-void ask_helpers(std::vector<identity> helpers, const member_record& target, std::uint64_t sequence,
-                 const swim_context& context) {
-  context.random.sample(helpers, static_cast<std::size_t>(context.settings.indirect_probes));
+/// Asks `count` random members of `helpers` to ping `target`.
+void ask_helpers(std::vector<identity> helpers, std::size_t count, const member_record& target,
+                 std::uint64_t sequence, const swim_context& context) {
+  context.random.sample(helpers, count);
   for (const auto chosen : helpers)
     if (const auto* const helper = context.table.find(chosen.node))
       context.request_ping(*helper, target.id, target.attributes->address, sequence);
@@ -63,6 +63,7 @@ std::vector<identity> isolation::run_partition_check(bool still_needed, const sw
     partition_check_.reset();
     return {};
   }
+  const auto responders = partition_check_.responders();
   for (const auto target : partition_check_.next_batch(ping_batch_size(context), context.next_sequence,
                                                        context.settings.gossip_interval, context.now)) {
     const auto* peer = context.table.find(target.node);
@@ -70,8 +71,8 @@ std::vector<identity> isolation::run_partition_check(bool still_needed, const sw
     packet ping = context.make_ping(target);
     context.add_updates(ping, target, 0);
     ++context.stats.pings;
-    if (partition_check_.needs_helpers(target))
-      ask_helpers(partition_check_.responders(), *peer, ping.sequence, context);
+    if (const auto count = partition_check_.helpers_for(target); count > 0)
+      ask_helpers(responders, count, *peer, ping.sequence, context);
     context.send(peer->attributes->address, std::move(ping));
   }
   return partition_check_.is_finished() ? finish_partition_check(context) : std::vector<identity>();
@@ -82,7 +83,14 @@ std::vector<identity> isolation::finish_partition_check(const swim_context& cont
   // Delay the next partition check, so that the suspicions that this one raises do not trigger it at once.
   next_check_allowed_ = context.now + context.suspicion_timeouts().max_timeout;
   auto unresponsive = check.unresponsive();
-  if (!check.is_conclusive() || unresponsive.empty()) return {};
+  if (!check.is_conclusive()) {
+    // More members may have failed during the check, so it is repeated once without a delay.
+    if (context.now >
+        std::exchange(last_inconclusive_, context.now) + 2 * context.suspicion_timeouts().max_timeout)
+      next_check_allowed_ = context.now;
+    return {};
+  }
+  if (unresponsive.empty()) return {};
   context.log_warning(
       "pinged members to check for a network partition: " + std::to_string(check.responder_count()) +
       " nodes responded and " + std::to_string(unresponsive.size()) +

@@ -56,6 +56,11 @@ class isolation {
   /// responded, its network has recovered. Then records the responses as successful probes and returns true.
   /// Call it whenever `is_partition_check_due` returns true.
   bool record_sample_acks(const swim_context& context) const;
+  /// Returns the check's initial sample if it has just ended without any response, and else an empty list.
+  std::vector<identity> unanswered_sample() const {
+    const bool is_unanswered = partition_check_.is_sampling() && partition_check_.responder_count() == 0;
+    return is_unanswered ? partition_check_.unresponsive() : std::vector<identity>();
+  }
   /// Sends the next batch of pings. When the check ends conclusively, returns the members that have failed or
   /// are partitioned away; otherwise returns an empty list. Unless it is `still_needed`, the check stops
   /// after its initial sample.
@@ -73,7 +78,7 @@ class isolation {
   time_point since_ = never;
   time_point last_contact_ = time_point::min();
   partition_check partition_check_;
-  time_point next_check_allowed_ = time_point::min();
+  time_point next_check_allowed_ = time_point::min(), last_inconclusive_ = time_point::min();
 };
 
 /// Returns how many pings to send per gossip interval when pinging many members: as many as fit in

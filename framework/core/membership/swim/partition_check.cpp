@@ -40,9 +40,7 @@ void partition_check::begin_round(std::uint64_t first_sequence, std::vector<iden
   position_ = 0;
   round_sequence_ = first_sequence;
   if (is_finished()) return;
-  std::size_t helped = 0;
   for (auto& target : targets_) {
-    target.needs_helpers = !target.responded && ++helped <= sample_size;
     target.awaiting_control_ack = target.responded && batch.size() < sample_size;
     if (target.awaiting_control_ack) batch.push_back(target.id);
   }
@@ -56,8 +54,13 @@ partition_check::target_state* partition_check::find_acked(identity peer, std::u
 }
 
 void partition_check::receive_indirect_ack(identity peer, std::uint64_t sequence) {
-  const auto* const target = find_acked(peer, sequence);
-  has_indirect_ack_ |= target != nullptr && !target->responded;
+  if (auto* const target = find_acked(peer, sequence)) target->responded_to_helper = true;
+}
+
+std::size_t partition_check::helpers_for(identity peer) const {
+  if (stage_ <= stage::first_round || targets_[index_.at(peer.node)].responded) return 0;
+  // Many silent members are a large enough sample of the links between the two groups.
+  return targets_.size() - responder_count() <= sample_size ? 3 : 1;
 }
 
 void partition_check::receive_ack(identity peer, std::uint64_t sequence) {
@@ -81,14 +84,15 @@ std::vector<node_id> partition_check::sample_responders() const {
 }
 
 bool partition_check::is_conclusive() const {
+  const auto unreached = targets_.size() - responder_count();
   return prompt_acks_ > 0 && 10 * late_acks_ <= prompt_acks_ && 10 * control_acks_ >= 9 * control_pings_ &&
-         !has_indirect_ack_;
+         10 * unresponsive().size() >= 9 * unreached;
 }
 
 std::vector<identity> partition_check::unresponsive() const {
   std::vector<identity> peers;
   for (const auto& target : targets_)
-    if (!target.responded) peers.push_back(target.id);
+    if (!target.responded && !target.responded_to_helper) peers.push_back(target.id);
   return peers;
 }
 

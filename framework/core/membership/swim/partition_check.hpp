@@ -3,14 +3,14 @@
 //
 // A node whose probes mostly fail assumes that it is isolated (isolation.hpp). If most of the cluster really
 // is gone, after a power failure or a partition, regular probes would be slow to reveal that and the node
-// would never trust them. So a node runs this check if it receives a message while isolated, if more than a
-// quarter of the members are suspects, or if the helpers of its failed probes are silent too:
+// would never trust them. So a node runs this check if it receives a message while isolated, if many of the
+// members are suspects, or if the helpers of its failed probes are silent too:
 //
-// 1. Ping a small sample. If three quarters of it respond, the network has recovered or the suspicions are
+// 1. Ping a small sample. If enough of it responds, the network has recovered or the suspicions are
 //    wrong, and the check stops.
 // 2. Ping all members that have not responded yet.
 // 3. In two more rounds, ping the unresponsive members again, along with a control group of members that did
-//    respond. Also ask members that responded to ping a sample of the unresponsive ones, because only some
+//    respond. Also ask members that responded to ping the unresponsive ones, because only some
 //    links may have failed.
 //
 // Packet loss is random, so under loss some unresponsive members would respond in a later round and some of
@@ -34,10 +34,12 @@ class partition_check {
   /// The maximum number of members in the initial sample, and in each control group.
   static constexpr std::size_t sample_size = 16;
 
+  /// The checks of all members together cost O(N^2) packets, so a large cluster needs more evidence for one.
+  static bool is_cheap(std::size_t member_count) { return member_count < 100; }
   /// Returns true if there are too many suspects to be explained by independent crashes. `live_count`
   /// includes the suspects.
   static bool is_needed(std::size_t suspect_count, std::size_t live_count) {
-    return suspect_count > sample_size && 4 * suspect_count > live_count;
+    return suspect_count > 1 && (is_cheap(live_count) ? 8 : 4) * suspect_count > live_count;
   }
 
   /// Starts checking for a network partition. The check pings `targets` in the given order, in several
@@ -59,8 +61,8 @@ class partition_check {
   void receive_ack(identity peer, std::uint64_t sequence);
   /// Records that another member has reached `peer` on behalf of this node.
   void receive_indirect_ack(identity peer, std::uint64_t sequence);
-  /// Returns true if other members should ping `peer` as well. REQUIRES: `peer` is in the last batch.
-  bool needs_helpers(identity peer) const { return targets_[index_.at(peer.node)].needs_helpers; }
+  /// Returns how many other members should ping `peer` as well. REQUIRES: `peer` is in the last batch.
+  std::size_t helpers_for(identity peer) const;
   std::vector<identity> responders() const;
 
   /// Returns true if the check has so far pinged only its initial sample of the members. In that case, the
@@ -69,7 +71,10 @@ class partition_check {
   std::size_t sample_count() const { return std::min(sample_size, targets_.size()); }
   std::vector<node_id> sample_responders() const;
   /// Returns true if enough of the sample responded that pinging the remaining members is unnecessary.
-  bool is_sample_healthy() const { return 4 * sample_responders().size() >= 3 * sample_count(); }
+  bool is_sample_healthy() const {
+    return sample_count() - sample_responders().size() <=
+           (is_cheap(targets_.size() + 1) ? 1 : sample_size / 4);
+  }
 
   /// Returns true once the last round of pings is over. `is_conclusive` and `unresponsive` are meaningful
   /// only then.
@@ -78,7 +83,7 @@ class partition_check {
   /// - Some members responded in the first round.
   /// - At most a tenth as many responded only in a later round.
   /// - At least 90% of the repeat pings to members that had already responded were acknowledged.
-  /// - No other member has reached one that this node cannot.
+  /// - Other members have reached at most a tenth of those that this node cannot.
   bool is_conclusive() const;
   std::size_t responder_count() const { return prompt_acks_ + late_acks_; }
   std::vector<identity> unresponsive() const;
@@ -97,7 +102,7 @@ class partition_check {
     identity id;
     bool responded = false;
     bool awaiting_control_ack = false;  // responded earlier, was pinged again, and has not acked yet
-    bool needs_helpers = false;
+    bool responded_to_helper = false;
   };
 
   /// Returns null unless the ack answers a ping of this check.
@@ -115,7 +120,6 @@ class partition_check {
   /// How many members responded in the first round, and how many only in a later round.
   std::size_t prompt_acks_ = 0, late_acks_ = 0;
   std::size_t control_pings_ = 0, control_acks_ = 0;
-  bool has_indirect_ack_ = false;
 };
 
 }  // namespace troupe::membership

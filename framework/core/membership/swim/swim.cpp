@@ -231,7 +231,9 @@ void swim::on_probe_result(const probe_result& probe, const swim_context& contex
     // Each peer that was asked to ping the target and sent neither an ack nor a nack suggests a problem with
     // this node's own network.
     health_.adjust(probe.helper_count > 0 ? static_cast<int>(probe.missed_nacks) : 1);
-    has_silent_helpers_ = probe.missed_nacks > 0;
+    // If all are silent, this node's own network is the likelier cause, and not worth an expensive check.
+    has_silent_helpers_ = probe.missed_nacks > 0 && (probe.missed_nacks < probe.helper_count ||
+                                                     partition_check::is_cheap(table_.live_count()));
     auto* const record = table_.find(node);
     if (record != nullptr && record->id == probe.target)
       failure_detector_.suspect(*record, isolation_, context);
@@ -274,18 +276,26 @@ void swim::end_isolation(const swim_context& context) {
 /// Helpers that have failed together with a probe's target lower this node's health, just as a problem of its
 /// own would. Only a partition check can tell.
 bool swim::may_have_lost_many(const swim_context& context) const {
-  return failure_detector_.has_many_suspects(context) || (has_silent_helpers_ && health_.value() >= 2);
+  const int silent_helpers = table_.live_count() > 3 ? 2 : 1;
+  return failure_detector_.has_many_suspects(context) ||
+         (has_silent_helpers_ && health_.value() >= silent_helpers);
 }
 
 void swim::run_partition_check(const swim_context& context) {
   if (isolation_.record_sample_acks(context)) update_isolation(context);
+  // A node with so few peers never blames its own network. Its slowed probes would reach the same verdicts,
+  // but one at a time.
+  if (table_.live_count() <= probe_history::min_targets)
+    for (const auto peer : isolation_.unanswered_sample())
+      if (auto* const record = table_.find(peer.node); record != nullptr && record->id == peer)
+        failure_detector_.suspect(*record, isolation_, context);
   const auto unresponsive =
       isolation_.run_partition_check(isolation_.is_isolated() || may_have_lost_many(context), context);
+  if (isolation_.next_deadline() == never) has_silent_helpers_ = false;  // The next check needs new evidence.
   if (unresponsive.empty()) return;
   if (isolation_.is_isolated()) end_isolation(context);
   probe_history_.clear_targets();
   health_.reset();
-  has_silent_helpers_ = false;
   failure_detector_.mark_unresponsive(unresponsive, context);
   // The current probe was slowed by the poor health, and a death needs a recent successful one.
   prober_.cancel();

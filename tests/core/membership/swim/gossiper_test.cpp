@@ -70,8 +70,10 @@ TEST_CASE("a node that rejoins does not gossip the deaths that it declared while
   REQUIRE(env.state_of(3) == state::dead);
   env.take_actions();
   env.sync_from(4, {make_update(4)});
-  env.run(2s);
-  for (const auto& gossip : sent_packets(env.out, packet_kind::gossip)) CHECK_FALSE(find_update(gossip, 2));
+  env.run(2s, [](std::uint64_t peer) { return peer == 4; });
+  const auto rounds = sent_packets(env.out, packet_kind::gossip);
+  REQUIRE(!rounds.empty());
+  for (const auto& gossip : rounds) CHECK_FALSE(find_update(gossip, 2));
 }
 
 TEST_CASE("gossip stays within its byte budget regardless of the number of queued updates") {

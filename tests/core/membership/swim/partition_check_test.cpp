@@ -83,9 +83,11 @@ TEST_CASE("a partition check pings a sample and then all members and then retrie
   large_check.reset();
   CHECK(large_check.next_deadline() == never);
 
-  CHECK_FALSE(partition_check::is_needed(16, 20));
-  CHECK_FALSE(partition_check::is_needed(17, 68));
-  CHECK(partition_check::is_needed(17, 67));
+  CHECK_FALSE(partition_check::is_needed(1, 4));
+  CHECK_FALSE(partition_check::is_needed(3, 24));
+  CHECK(partition_check::is_needed(3, 23));
+  CHECK_FALSE(partition_check::is_needed(50, 200));
+  CHECK(partition_check::is_needed(51, 200));
   large_check.begin(identities_up_to(100), 500ms, start);
   large_check.next_batch(64, 1000, 200ms, start);
   for (std::uint64_t node = 1; node <= 12; ++node) {
