@@ -81,7 +81,8 @@ void filter_eligible(const replica_estimates& estimates, const pick_args& args,
     if (!args.version_fits.empty())
       penalty |= args.version_fits[i] == version_fit::standby ? standby
                                                               : static_cast<unsigned>(args.version_fits[i]);
-    if (table.has_flag(i, health_flag::unresponsive)) penalty |= unresponsive;
+    // A replica on standby is better than one that does not respond.
+    if (!args.version_fits.empty() && table.has_flag(i, health_flag::unresponsive)) penalty |= unresponsive;
     has_regular_replica |= penalty < standby;
     if (std::find(args.tried.begin(), args.tried.end(), i) != args.tried.end()) {
       if (args.reuse_tried == pick_args::reuse_policy::no) return;
