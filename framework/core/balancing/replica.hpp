@@ -20,7 +20,7 @@ enum class health_flag : std::uint8_t {
   suspected = 16,         // the node is suspected of having failed; adds a score penalty
   outside_aperture = 32,  // not among the replicas that this router connects to; for diagnostics
   no_load_probes = 64,    // on the caller's own node, so it gets no load probes; no effect on picks
-  silent = 128,           // the answer to a ping is late
+  silent = 128,           // the response to a ping is late
 };
 
 /// The replica that was picked, and the estimates behind that choice.

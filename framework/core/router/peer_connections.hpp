@@ -66,7 +66,8 @@ class peer_connections final : public net::connection::owner {
     virtual bool on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) = 0;
     virtual void on_load_response(node_id node, const wire::load_response& response, time_point now) = 0;
     virtual void on_keepalive_ping(node_id node, time_point now) = 0;
-    /// The node has answered a ping, or the handshake of a new connection that replaces the pinged one.
+    /// The node has responded to a ping, or to the handshake of a new connection that replaces the pinged
+    /// one.
     virtual void on_pong(node_id node, time_point now) = 0;
     /// The keepalive timed out, but the connection is still open. `check` calls this once each time the node
     /// becomes unresponsive.

@@ -56,7 +56,7 @@ bool isolation::record_sample_acks(const swim_context& context) const {
 }
 
 std::vector<identity> isolation::run_partition_check(bool still_needed, const swim_context& context) {
-  // If nobody responds, this node's own network is probably down, and a later check will tell more.
+  // If no member responds, this node's own network is probably down, and a later check will show more.
   if (partition_check_.is_sampling() && (partition_check_.is_sample_healthy() || !still_needed ||
                                          (!is_isolated() && partition_check_.responder_count() == 0))) {
     next_check_allowed_ = context.now + context.suspicion_timeouts().min_timeout;

@@ -105,7 +105,7 @@ class partition_check {
     bool responded_to_helper = false;
   };
 
-  /// Returns null unless the ack answers a ping of this check.
+  /// Returns null unless the ack responds to a ping of this check.
   target_state* find_acked(identity peer, std::uint64_t sequence);
   void begin_round(std::uint64_t first_sequence, std::vector<identity>& batch);
 

@@ -274,7 +274,7 @@ void swim::end_isolation(const swim_context& context) {
 }
 
 /// Helpers that have failed together with a probe's target lower this node's health, just as a problem of its
-/// own would. Only a partition check can tell.
+/// own would. Only a partition check can distinguish them.
 bool swim::may_have_lost_many(const swim_context& context) const {
   const int silent_helpers = table_.live_count() > 3 ? 2 : 1;
   return failure_detector_.has_many_suspects(context) ||

@@ -58,7 +58,7 @@ struct hedge_plan {
   /// already been charged for the attempt, unless it replaces one on a lost node.
   std::optional<balancing::picked_replica> replica;
   bool budget_exhausted = false;  // a replica was available, but the retry budget was empty
-  time_point wait_until = never;  // set if the replica has yet to answer a roll call
+  time_point wait_until = never;  // set if the replica has yet to respond to a roll call
 };
 
 /// Decides whether to send another attempt for a call that seems stuck (a stall hedge). Sets `call.wake_at`

@@ -65,7 +65,7 @@ class peer_manager {
   const node_state::replica* find_replica(node_id id, service_ref service) const;
   /// Returns the number of nodes, including this one, that could get its next call instead. The more there
   /// are, the less a late ping costs. That is the replica count of its smallest service in use, or the
-  /// largest possible value if it has none. It is 1 if the node is suspected, owes the answer to a roll
+  /// largest possible value if it has none. It is 1 if the node is suspected, owes the response to a roll
   /// call, or may have an attempt in flight.
   std::size_t count_equal_peers(node_id id) const;
   /// Returns true if a node other than `excluded` serves the service and is not draining.

@@ -9,11 +9,11 @@ namespace troupe::router {
 
 namespace {
 
-/// How long an answer may take, in addition to two round trips. A routine ping gets longer, because nothing
+/// How long a response may take, in addition to two round trips. A routine ping gets longer, because nothing
 /// else suggests a failure, and a late one costs a ping to each neighbor.
 constexpr duration asked_patience = 20ms, routine_patience = 100ms;
 constexpr duration max_round_trip = 250ms;
-/// An answer counts as current for this long.
+/// A response counts as current for this long.
 constexpr duration recent = 10ms;
 
 }  // namespace
@@ -94,11 +94,11 @@ void roll_call::tick(time_point now, actions& out) {
 time_point wait_for_answer(const call_state& call, const balancing::picked_replica& picked,
                            const service_state& service, const node_table& nodes, time_point now) {
   if (service.replica_count <= call.counted_attempts() + 1) return never;  // There is no choice.
-  // Waking the calls with the first answer would send all of them to that replica.
+  // Waking the calls with the first response would send all of them to that replica.
   const auto& target = nodes.find(service.replicas.node_of(picked.replica))->contact;
   if (target.is_asked) return now + (target.is_silent ? asked_patience : timer_wheel::tick);
   for (std::size_t i = 0; i < call.states.size(); ++i) {
-    // The answer of the call's own node decides whether the others must be asked.
+    // The response of the call's own node decides whether the others must be asked.
     const node_state* const own =
         call.states[i].has_stalled && call.states[i].in_flight ? nodes.find(call.records[i].node) : nullptr;
     if (own != nullptr && own->contact.pinged_at != never && !own->contact.is_asked)

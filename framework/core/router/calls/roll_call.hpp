@@ -4,8 +4,8 @@
 // connection breaks during a call, or a ping is late, the router therefore pings the other replicas of the
 // affected services at once:
 //
-//   asked    The node has yet to answer. Retries and hedges wait instead of going to it.
-//   silent   Its answer is late. All calls prefer other replicas.
+//   asked    The node has yet to respond. Retries and hedges wait instead of going to it.
+//   silent   Its response is late. All calls prefer other replicas.
 //
 // Only a pong ends these states, because a node that receives nothing may still send. Neither makes a call
 // leave the node; that takes a keepalive timeout, or a hedge.
@@ -28,15 +28,15 @@ class roll_call {
   /// The arguments must outlive this object.
   roll_call(node_table& nodes, service_table& services) : nodes_(nodes), services_(services) {}
 
-  /// Records a routine ping. If its answer is late, the node's neighbors are asked.
+  /// Records a routine ping. If its response is late, the node's neighbors are asked.
   void on_keepalive_ping(node_state& node, time_point now);
   void on_pong(node_state& node, time_point now);
   /// Pings the call's node. Most stalls are only slow work, so its neighbors are asked only if it is late.
   void on_stall(const call_state& call, time_point now, actions& out);
-  /// Pings the connected replicas of `service`, except those that have answered after `since`.
+  /// Pings the connected replicas of `service`, except those that have responded after `since`.
   void ask_replicas(service_ref service, time_point since, time_point now, actions& out);
 
-  /// Marks the nodes whose answer is late as silent.
+  /// Marks the nodes whose response is late as silent.
   void tick(time_point now, actions& out);
   time_point next_deadline() const { return awaited_.empty() ? never : next_due_; }
 

@@ -89,7 +89,7 @@ class router_core {
   }
   /// Reports that a keepalive ping was sent to the node.
   void on_keepalive_ping(node_id node, time_point now);
-  /// Reports the answer to a keepalive ping or to a `ping` action. It includes `on_frame_received`.
+  /// Reports the response to a keepalive ping or to a `ping` action. It includes `on_frame_received`.
   void on_pong(node_id node, time_point now);
   /// Reports a keepalive timeout. The node's replicas are treated as ejected until it responds again, and
   /// idempotent calls in flight on it are hedged immediately.

@@ -107,7 +107,7 @@ class router_fixture {
     core.on_probe_response(node_number(number), echo, load, now);
   }
 
-  /// Answers the pings of a roll call, except for the nodes that are `frozen` or unresponsive.
+  /// Responds to the pings of a roll call, except for the nodes that are `frozen` or unresponsive.
   void answer_pings() {
     for (const auto& [id, node] : core.peers().nodes())
       if (node.contact.pinged_at != never && !node.unresponsive && !frozen.contains(id))
@@ -115,7 +115,7 @@ class router_fixture {
   }
   std::set<node_id> frozen;
 
-  /// Advances the clock by `time`, fires each timer at its due time, and answers pings at once.
+  /// Advances the clock by `time`, fires each timer at its due time, and responds to pings at once.
   void advance(duration time) {
     const time_point end = now + time;
     for (answer_pings(); core.next_deadline() <= end; answer_pings()) {
